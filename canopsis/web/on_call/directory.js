@@ -77,7 +77,7 @@ export function displayName(field, value) {
  * @param {string} destination a receiver, a mail address, `RECEIVER/CONTACT` or `push:CONTACT` @returns {string}
  */
 export function recipientName(destination) {
-  const contactId = /^(?:push:|[^@:/]+\/)([^@/]+)$/.exec(destination)?.[1];
+  const contactId = /^(?:push:|slack:|[^@:/]+\/)([^@/]+)$/.exec(destination)?.[1];
   if (contactId) return contactName(contactId);
   const owners = getDirectory().contacts.filter(
     ({ to = [], channels = [] }) => to.includes(destination) || channels.some((/** @type {Item} */ channel) => channel.to === destination),
@@ -125,8 +125,9 @@ function roleInWords(name, suffix) {
  * @param {string} address
  */
 export function addressInWords(address) {
-  const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm|push):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
+  const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm|push|slack):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
   if (kind === "contact") return contactName(id);
+  if (kind === "slack") return t("{name} in Slack", { name: contactName(id) });
   if (kind === "push") return t("{name} by push", { name: contactName(id) });
   if (kind === "rota") return roleInWords(id, suffix);
   if (kind === "team") return roleInWords(teamName(id), suffix);

@@ -7,6 +7,7 @@ import { t } from "../base/text.js";
 import { format, inWords } from "../maintenance/days.js";
 import { Devices } from "../push/devices.js";
 import { DEVICES } from "../push/subscription.js";
+import { SlackAccount } from "../slack/account.js";
 import { Moment, State } from "../ui/format.js";
 import { Loading } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
@@ -60,6 +61,7 @@ function Cards({ own, shifts, devices, reload }) {
     </div><div>
       <${Ladder} own=${own} hasDevice=${Boolean(devices?.length)} reload=${reload} />
       ${devices && html`<${Devices} devices=${devices} onAdded=${() => ensurePushChannel(own)} reload=${reload} />`}
+      <${SlackAccount} onChange=${reload} />
       <${Shifts} title=${t("My next shifts")} shifts=${coming} empty=${t("No shift begins in the next 60 days.")}>
         <${Absences} contact=${own.contact.id} revision=${shifts} done=${reload} />
         <footer><${AwayButton} done=${reload} /><${Reminders} contact=${own.contact} done=${reload} /></footer><//>
