@@ -48,6 +48,13 @@ def post_fork(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn
     _TRAFFIC.take(worker.age)
 
 
+def post_worker_init(worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
+    """Start the application's background threads."""
+    module, _, entry_point = worker.app.app_uri.partition(":")
+    if start_threads := getattr(_import_module(module), "start_threads", None):
+        start_threads(entry_point, worker.app.wsgi())
+
+
 def child_exit(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
     """Clear the connection count of an exited worker.
 

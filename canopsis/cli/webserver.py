@@ -43,6 +43,12 @@ def preload(entry_point: str) -> None:
     engine_options()
 
 
+def start_threads(entry_point: str, app: Flask) -> None:
+    """Start the background threads of a gunicorn worker."""
+    if entry_point == "application()" and "slack" in app.extensions[EXTENSION].settings.services:
+        SlackListener(app).start()
+
+
 def _all_resources() -> tuple[Resource, ...]:
     from canopsis.api.app import RESOURCES  # noqa: PLC0415 - the stream's server does not load the other routes
 
@@ -56,12 +62,9 @@ def create_app(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Fl
 def application(create: Create = create_app) -> Flask:
     """Return the Flask application of this site. Exit with an error message if the configuration is invalid."""
     try:
-        app = make(Prefix.find(), create)
+        return make(Prefix.find(), create)
     except CanopsisError as error:
         sys.exit(f"error: {error}")
-    if create is create_app and "slack" in app.extensions[EXTENSION].settings.services:
-        SlackListener(app).start()
-    return app
 
 
 def stream() -> Flask:
