@@ -65,7 +65,7 @@ def _list_accounts(args: argparse.Namespace) -> int:
 
 
 def _link(args: argparse.Namespace) -> int:
-    (account,) = site_api().data("PUT", f"{PREFIX}/me/slack", json.dumps({"code": args.code}).encode())
+    (account,) = site_api().data("POST", f"{PREFIX}/me/slack", json.dumps({"code": args.code}).encode())
     print_line(f"@{account['slack_name']} now acts as {account['user']}.")
     return DONE
 

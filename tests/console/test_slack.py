@@ -38,6 +38,7 @@ def test_an_admin_gets_from_the_manifest_to_a_direct_message(browser, site, slac
     with visiting(browser, site) as visitor:
         page = visitor.page
         visitor.log_in(query="screen=slack")
+        page.get_by_text("Show the manifest").click()
         manifest = json.loads(page.locator("pre").inner_text())
         assert manifest["settings"]["socket_mode_enabled"]
         assert json.loads(canopsis("slack", "manifest")[1]) == manifest

@@ -299,7 +299,7 @@ SCHEMA_NAMES = {
     "SilenceStatus": "canopsis.api.handlers.maintenance.silence_windows.Silence.status",
     "SilentSource": "GET /api/v1/silent-sources",
     "SlackAccount": "GET /api/v1/slack-accounts",
-    "SlackLinkCode": "PUT /api/v1/me/slack body",
+    "SlackLinkCode": "POST /api/v1/me/slack body",
     "SlackSettings": "POST /api/v1/slack-settings body",
     "SlackSettingsThere": "PUT /api/v1/slack-settings/{rule_id} body",
     "SlackTokenChecks": "POST /api/v1/slack-settings/{rule_id}/check",

@@ -46,7 +46,7 @@ def show_own_account(call: Call) -> Response:
     return one(OwnSlackAccount(stored_rule(call, KIND.name, DEFAULT) is not None, linked[0] if linked else None))
 
 
-@resource.put(
+@resource.post(
     "/me/slack",
     "Link a Slack account, which then acts as you.",
     body=body_of(SlackLinkCode),

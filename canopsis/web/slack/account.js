@@ -16,7 +16,7 @@ export function SlackAccount({ onChange }) {
   const refresh = () => Promise.all([reload(), onChange()]);
   const hint = t("Type /oncall in Slack to get your code. Never enter somebody else's: they could then act as you.");
   const schema = { required: ["code"], properties: { code: { title: "Code from Slack", type: "string", description: hint } } };
-  const link = () => ask(t("Link my Slack account"), schema, (body) => call("PUT", OWN_ACCOUNT, { body }).then(refresh));
+  const link = () => ask(t("Link my Slack account"), schema, (body) => call("POST", OWN_ACCOUNT, { body }).then(refresh));
   const linked = () =>
     html`<ul><li><div><b>@${account.slack_name}</b><p>${t("Its clicks act as you. For direct messages, add the channel Slack.")}</p></div>
       <${UnlinkButton} account=${account} path=${OWN_ACCOUNT} done=${refresh} /></li></ul>`;

@@ -40,7 +40,7 @@ function ManifestStep({ isDone }) {
     <div><h2>${t("Create the app")}</h2>
       <p>${t("In Slack, choose Create New App, then From a manifest. Paste the manifest, and install the app.")}</p></div>
     <a href="https://api.slack.com/apps" target="_blank" rel="noreferrer">api.slack.com/apps</a>
-    ${page && html`<details open=${!isDone}><summary>${t("Manifest")}</summary><${Copied} text=${JSON.stringify(page.data[0], null, 2)} /></details>`}
+    ${page && html`<details><summary>${t("Show the manifest")}</summary><${Copied} text=${JSON.stringify(page.data[0], null, 2)} /></details>`}
   </li>`;
 }
 

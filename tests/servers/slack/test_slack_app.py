@@ -50,7 +50,7 @@ def site(tmp_path_factory, server_pool, slack):
             call(
                 site, "PUT", f"contacts/{name}", {"name": name.title(), "user": f"some-{role}", "to": [f"{name}-pager"]}
             )
-            call(site, "PUT", "me/slack", {"code": slack.request_link_code(slack_id)}, role)
+            call(site, "POST", "me/slack", {"code": slack.request_link_code(slack_id)}, role)
         call(site, "PUT", "rotas/ops", {"members": ["alice"], "start": "2020-01-06T09:00", "timezone": "UTC"})
         yield site
 
@@ -208,14 +208,14 @@ def test_a_link_code_works_once_and_expires(site):
     code = accounts.issue_code(site.db, slack_id="UCAROL", slack_name="carol", now=3e9)
     assert not accounts.link(site.db, user="carol", code=code, now=3e9 + 901)
     assert accounts.link(site.db, user="carol", code=f" {code.lower()} ", now=3e9 + 899)
-    assert site.web.call("PUT", "/api/v1/me/slack", "operator", {"code": code}).status == 400
+    assert site.web.call("POST", "/api/v1/me/slack", "operator", {"code": code}).status == 400
     assert code not in json.dumps(call(site, "GET", "audit"))
 
 
 def test_a_key_with_fewer_rights_than_its_user_cannot_link_an_account(site, slack):
     [key] = call(site, "POST", "me/keys", {"id": "limited", "role": "operator"})
     body, headers = {"code": slack.request_link_code("USCRIPT")}, {"X-Canopsis-Authkey": key["authkey"]}
-    assert site.web.call("PUT", "/api/v1/me/slack", None, body, headers=headers).status == 403
+    assert site.web.call("POST", "/api/v1/me/slack", None, body, headers=headers).status == 403
 
 
 @pytest.mark.usefixtures("site")
