@@ -24,7 +24,7 @@ from canopsis.store import alarms, display_names, rules
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
-from canopsis.store.notifications.recurrence import find_current_alarm
+from canopsis.store.recurrence import find_current_alarm
 from canopsis.translations import Texts
 
 RIGHT = "alarms:act"

@@ -20,7 +20,7 @@ from canopsis.errors import DeliveryError, SlackError, StoreError
 from canopsis.notifiers.chat._slack_client import TOKEN_ERRORS, SlackClient
 from canopsis.notifiers.chat.slack import header_block, preview_text
 from canopsis.runtime.contract import Context
-from canopsis.store.notifications.recurrence import find_current_alarm
+from canopsis.store.recurrence import find_current_alarm
 from canopsis.store.slack import threads
 from canopsis.store.slack.threads import SlackThread
 

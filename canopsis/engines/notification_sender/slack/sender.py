@@ -29,7 +29,7 @@ from canopsis.runtime.contract import Context
 from canopsis.store import alarms, inactive_contacts
 from canopsis.store.access import users
 from canopsis.store.notifications import ack_links
-from canopsis.store.notifications.recurrence import find_current_alarm
+from canopsis.store.recurrence import find_current_alarm
 from canopsis.store.slack import accounts, threads
 from canopsis.store.slack.threads import SlackThread
 
