@@ -13,9 +13,11 @@ from dataclasses import replace
 from flask import Flask
 
 from canopsis.api.assembly import STREAM_RESOURCES, assemble_app, create_backend, create_stream, preload_routes
+from canopsis.api.http.call import EXTENSION
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.server.access_log import MaskingFormatter
 from canopsis.api.settings import WebSettings
+from canopsis.api.slack.listener import SlackListener
 from canopsis.core.health import Process, processes
 from canopsis.engines import registry
 from canopsis.errors import CanopsisError, ConfigError
@@ -39,6 +41,12 @@ def preload(entry_point: str) -> None:
     """Load, in gunicorn's master, what the workers share: everything that does not depend on the configuration."""
     preload_routes(STREAM_RESOURCES if entry_point == "stream()" else _all_resources())
     engine_options()
+
+
+def start_threads(entry_point: str, app: Flask) -> None:
+    """Start the background threads of a gunicorn worker."""
+    if entry_point == "application()" and "slack" in app.extensions[EXTENSION].settings.services:
+        SlackListener(app).start()
 
 
 def _all_resources() -> tuple[Resource, ...]:
