@@ -4,42 +4,96 @@ import { html } from "./base/html.js";
 import { follow, link, show } from "./base/route.js";
 import { t } from "./base/text.js";
 import { SECTIONS } from "./screens.js";
+import { Menu } from "./ui/menu.js";
 
 /** @typedef {import("./screens.js").Screen} Screen */
 /** @typedef {{allowed: Screen[], current: Screen}} Props */
 
+const BOTTOM_BAR_SCREENS = ["overview", "alarms", "on-call"];
+
 /** @param {Screen} screen */
 const stateOf = (screen) => ({ screen: screen.name, ...screen.filter });
 
+/** @param {{screen: Screen, title: string, isCurrent: boolean}} entry */
+const menuLink = ({ screen, title, isCurrent }) =>
+  html`<a href=${link(stateOf(screen))} onClick=${follow} data-screen=${screen.name} aria-current=${isCurrent ? "page" : undefined}>${t(title)}</a>`;
+
 /** @param {Props} props */
-export function MainMenu({ allowed, current }) {
-  const links = SECTIONS.map(({ id, title }) => {
+function sectionEntries({ allowed, current }) {
+  return SECTIONS.flatMap(({ id, title }) => {
     const first = allowed.find((screen) => screen.section === id);
-    const mark = id === current.section ? "page" : undefined;
-    return first && html`<a href=${link(stateOf(first))} onClick=${follow} aria-current=${mark}>${t(title)}</a>`;
+    return first ? [{ screen: first, title, isCurrent: id === current.section }] : [];
   });
-  return html`<nav aria-label=${t("Main menu")}>${links}</nav>`;
 }
 
 /**
- * The screens of the current section: tabs, or a side panel if they have groups. A phone shows a drop-down list instead.
+ * Returns the screens of the current section by their group. Those without a group have the key "".
+ * @param {Props} props @returns {Map<string, Screen[]>}
+ */
+function groupScreens({ allowed, current }) {
+  const groups = new Map();
+  for (const screen of allowed) {
+    const { section, group = "" } = screen;
+    if (section === current.section) groups.set(group, [...(groups.get(group) ?? []), screen]);
+  }
+  return groups;
+}
+
+/** @param {Props} props */
+const isOnlyScreen = ({ allowed, current }) => allowed.filter((screen) => screen.section === current.section).length === 1;
+
+/** @param {Props} props */
+export const MainMenu = (props) => html`<nav aria-label=${t("Main menu")}>${sectionEntries(props).map(menuLink)}</nav>`;
+
+/**
+ * The screens of the current section, as tabs. Settings has a side panel instead.
  * @param {Props} props
  */
-export function SectionMenu({ allowed, current }) {
-  const screens = allowed.filter((screen) => screen.section === current.section);
-  if (screens.length < 2) return "";
-  const groups = [...new Set(screens.map((screen) => screen.group ?? ""))];
-  const inGroup = (/** @type {string} */ group) => screens.filter((screen) => (screen.group ?? "") === group);
-  const anchor = (/** @type {Screen} */ screen) =>
-    html`<a href=${link(stateOf(screen))} onClick=${follow} aria-current=${screen === current ? "page" : undefined}>${t(screen.title)}</a>`;
-  const option = (/** @type {Screen} */ screen) => html`<option value=${screen.name}>${t(screen.title)}</option>`;
-  const choose = (/** @type {any} */ event) => show(stateOf(screens[event.currentTarget.selectedIndex] ?? current));
-  return html`<nav class="section-menu ${current.group ? "side" : "tabs"}" aria-label=${t("Screens of this section")}>
-    <div>${groups.map((group) => html`${group && html`<p>${t(group)}</p>`}${inGroup(group).map(anchor)}`)}</div>
-    <select aria-label=${t("Screen")} value=${current.name} onChange=${choose}>
-      ${groups.map((group) => (group ? html`<optgroup label=${t(group)}>${inGroup(group).map(option)}</optgroup>` : inGroup(group).map(option)))}
-    </select>
-  </nav>`;
+export function SectionMenu(props) {
+  if (isOnlyScreen(props)) return "";
+  const { current } = props;
+  const groups = groupScreens(props);
+  const links = (/** @type {Screen[]} */ screens = []) =>
+    screens.map((screen) => menuLink({ screen, title: screen.title, isCurrent: screen === current }));
+  if (current.section === "settings") {
+    return html`<nav class="section-menu side" aria-label=${t("Screens of this section")}>
+      ${[...groups].map(([group, screens]) => html`<p>${t(group)}</p>${links(screens)}`)}</nav>`;
+  }
+  const tabs = [...groups].map(([group, screens]) =>
+    group ? menuLink({ screen: screens[0], title: group, isCurrent: group === current.group }) : links(screens),
+  );
+  return html`<nav class="section-menu tabs" aria-label=${t("Screens of this section")}><div>${tabs}</div>
+    ${current.group && html`<div class="subtabs" role="group" aria-label=${t(current.group)}>${links(groups.get(current.group))}</div>`}</nav>`;
+}
+
+/**
+ * The title of the screen on a phone. It opens a list of the other screens of its section.
+ * @param {Props} props
+ */
+export function ScreenPicker(props) {
+  const { allowed, current } = props;
+  if (isOnlyScreen(props)) return html`<div class="screen-picker">${t(current.title)}</div>`;
+  const choose = (/** @type {any} */ event) => show(stateOf(allowed.find(({ name }) => name === event.currentTarget.value) ?? current));
+  const choices = [...groupScreens(props)].map(([group, screens]) => {
+    const options = screens.map((screen) => html`<option value=${screen.name}>${t(screen.title)}</option>`);
+    return group ? html`<optgroup label=${t(group)}>${options}</optgroup>` : options;
+  });
+  return html`<div class="screen-picker"><select aria-label=${t("Screen")} value=${current.name} onChange=${choose}>${choices}</select></div>`;
+}
+
+/**
+ * The main menu on a phone.
+ * @param {Props} props
+ */
+export function BottomBar(props) {
+  const myPaging = props.allowed.find((screen) => screen.name === "my-paging");
+  const isOnMyPaging = props.current === myPaging;
+  const entries = sectionEntries(props).map((entry) => ({ ...entry, isCurrent: entry.isCurrent && !isOnMyPaging }));
+  const inBar = entries.filter(({ screen }) => BOTTOM_BAR_SCREENS.includes(screen.name));
+  const others = entries.filter((entry) => !inBar.includes(entry));
+  return html`<nav class="bottom-bar" aria-label=${t("Main menu")}>
+    ${myPaging && menuLink({ screen: myPaging, title: "My pages", isCurrent: isOnMyPaging })}${inBar.map(menuLink)}
+    <${Menu} label=${t("Menu")}>${others.map(menuLink)}<hr /><${ManualLink} page=${props.current.help} /><//></nav>`;
 }
 
 /** @param {{page: string, children?: any}} props `page` is such as `alarms.md#search` */

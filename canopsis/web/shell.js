@@ -3,12 +3,13 @@ import { address, call } from "./base/api.js";
 import { operation } from "./base/document.js";
 import { html, useEffect, useLayoutEffect, useState } from "./base/html.js";
 import { logOut, may, me } from "./base/me.js";
+import { phoneLayout } from "./base/phone.js";
 import { prefer, prefs, THEMES } from "./base/prefs.js";
 import { follow, link, route, show } from "./base/route.js";
 import { useStore } from "./base/store.js";
 import { languages, number, t } from "./base/text.js";
 import { FindButton } from "./find/dialog.js";
-import { MainMenu, ManualLink, SectionMenu } from "./navigation.js";
+import { BottomBar, MainMenu, ManualLink, ScreenPicker, SectionMenu } from "./navigation.js";
 import { directory } from "./on_call/directory.js";
 import { useUnhandledCount } from "./overview/count.js";
 import { syncThisDevice } from "./push/subscription.js";
@@ -27,6 +28,7 @@ const loadList = () => import("./lists/list.js").then((found) => found.List);
 
 export function Shell() {
   const state = useStore(route);
+  const isPhone = useStore(phoneLayout);
   useStore(directory);
   const open = SCREENS.filter((each) => may(operation("GET", each.path)) && (!each.right || me.value?.rights.includes(each.right)));
   const shown = open.find((each) => each.name === (state.screen ?? "alarms")) ?? open[0];
@@ -50,23 +52,29 @@ export function Shell() {
   useLayoutEffect(() => {
     if (!open.some((each) => each.name === "my-paging")) return;
     syncThisDevice().catch(complain);
-    startOnMyPaging();
+    showPhoneStartScreen().catch(complain);
   }, []);
   if (!shown) return html`<main class="empty"><p>${t("Your roles do not give access to any screen.")}</p><${Account} /></main>`;
   return html`
     ${!state.board && html`<header><div class="top"><a class="brand" aria-label="Canopsis" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
-      <${MainMenu} allowed=${open} current=${shown} />${View?.Badge && html`<${View.Badge} />`}<${FindButton} allowed=${open} /><${ManualLink} page=${shown.help} /><${Account} /></div>
+      <${isPhone ? ScreenPicker : MainMenu} allowed=${open} current=${shown} />${View?.Badge && html`<${View.Badge} />`}<${FindButton} allowed=${open} />${!isPhone && html`<${ManualLink} page=${shown.help} />`}<${Account} /></div>
       <${SetupBanner} screen=${shown.name} /></header>`}
-    <div class="workspace">${!state.board && html`<${SectionMenu} allowed=${open} current=${shown} />`}
+    <div class="workspace">${!state.board && !isPhone && html`<${SectionMenu} allowed=${open} current=${shown} />`}
       <div class="view">${View ? html`<${View} key=${shown.name} screen=${shown} />` : html`<${Loading} />`}</div></div>
+    ${!state.board && isPhone && html`<${BottomBar} allowed=${open} current=${shown} />`}
     <${Dialog} /><${Toast} />`;
 }
 
-/** A phone starts on My paging, unless the user has no contact and cannot create one. */
-async function startOnMyPaging() {
-  if (location.search || !matchMedia("(max-width: 600px)").matches) return;
+/** A phone starts on My paging. A user who cannot have a contact starts on their role's view, or else on the overview. */
+async function showPhoneStartScreen() {
+  if (location.search || !phoneLayout.value) return;
   const contact = await call("GET", "/api/v1/me/contact").catch(() => null);
-  if (contact && !location.search) show({ screen: "my-paging" }, { replace: true });
+  if (!contact) {
+    const views = await import("./alarms/views.js");
+    await views.load();
+    if (views.first()) return;
+  }
+  if (!location.search) show({ screen: contact ? "my-paging" : "overview" }, { replace: true });
 }
 
 const LoadingFailed = () => html`<main class="empty"><p role="alert">${t("This screen could not be loaded.")}</p><button onClick=${() => location.reload()}>${t("Refresh")}</button></main>`;

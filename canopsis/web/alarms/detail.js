@@ -114,7 +114,7 @@ function Buttons({ alarm }) {
     onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`;
   const ack = all.find((each) => each.name === "ack");
   const ackForAWhile = ack && html`<button key="ack-for" onClick=${() => act(ack, [alarm], true)}>${t("Acknowledge for a while")}</button>`;
-  return html`<div class="actions" role="group" aria-label=${t("Actions")}>
+  return html`<div class="actions main-actions" role="group" aria-label=${t("Actions")}>
     ${all.filter((each) => BUTTONS.includes(each.name)).map(button)}${others.length > 0 && html`<${Menu} label=${t("More")}>${others.map(button)}${ackForAWhile}<//>`}
   </div>`;
 }

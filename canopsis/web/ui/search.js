@@ -14,6 +14,7 @@ export function Search({ parameters, filter, change, seen = () => [] }) {
   const [text, setText] = useState(asked);
   const [at, setAt] = useState(-1);
   const [open, setOpen] = useState(false);
+  const [isExpanded, setExpanded] = useState(false);
   const field = useRef(/** @type {any} */ (null));
   const id = useId();
   // An effect that waits for the paint would wipe what is typed meanwhile.
@@ -43,7 +44,11 @@ export function Search({ parameters, filter, change, seen = () => [] }) {
     event.preventDefault();
     act();
   };
-  return html`<div class="search" role="search">
+  // Only a phone shows this button. Its style sheet hides the search and the other filters until the button is expanded.
+  const filterCount = Object.values(filter).filter(Boolean).length;
+  return html`<button class="filter-toggle" aria-expanded=${isExpanded} onClick=${() => setExpanded(!isExpanded)}>
+    ${t("Filters")}${filterCount > 0 && html` <b class="tag">${filterCount}</b>`}</button>
+  <div class="search" role="search">
     <input ref=${field} type="search" role="combobox" aria-label=${t("Search")} aria-autocomplete="list" aria-expanded=${found.length > 0}
       aria-controls=${id} aria-activedescendant=${at >= 0 ? `${id}-${at}` : undefined} placeholder=${t("Search: words, or name:value")}
       autocomplete="off" spellcheck="false" value=${text} onKeyDown=${press} onFocus=${() => setOpen(true)} onBlur=${() => setOpen(false)}
