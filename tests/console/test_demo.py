@@ -104,7 +104,7 @@ def test_commands_show_names_on_a_terminal(canopsis, monkeypatch):
 def test_the_overview_counts_a_storm_once(visitor, site):
     page = visitor.page
     visitor.open("screen=overview")
-    problems = page.get_by_role("region", name="Unhandled problems, by cause").get_by_role("listitem")
+    problems = page.get_by_role("region", name="Unhandled problems").get_by_role("listitem")
     expect(problems).to_have_count(6)
     # The alarm of the business service Warehouse is part of the storm too.
     expect(problems.first).to_contain_text(f"sw-lyo-1 {site.alarms('&infos.site=lyon') + 1} alarms")

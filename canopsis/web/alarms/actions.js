@@ -3,6 +3,7 @@ import { get, getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
 import { may, me } from "../base/me.js";
 import { route } from "../base/route.js";
+import { Store } from "../base/store.js";
 import { number, t, title } from "../base/text.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
@@ -54,6 +55,9 @@ const KNOWN = [
   { name: "lead", label: "This is the cause", key: "" },
 ];
 
+/** Counts the actions that have finished, so that a screen without a live stream can reload at once. */
+export const finishedActions = new Store(0);
+
 /**
  * Returns the actions that the reader may take, the most usual first.
  * @returns {Action[]}
@@ -103,6 +107,15 @@ export async function act(action, rows, asks = false) {
     return;
   }
   ask(about, { ...action.operation.body, properties }, send, { button: action.label });
+}
+
+/**
+ * Acts on an alarm and on those grouped under it, without a dialog.
+ * @param {Action} action @param {{alarm_id: string, name: string}} problem
+ */
+export function actOnProblem(action, { alarm_id: id, name }) {
+  const row = /** @type {Row} */ ({ _id: id, component: name });
+  return start(action, [row], { alarm_ids: [id], parameters: {}, with_followers: true });
 }
 
 /**
@@ -173,6 +186,7 @@ function report(action, rows, ids, task, alertId) {
   const back = actions().find((each) => each.name === action.undo);
   const done = ids.filter((id) => !failed.has(id));
   const text = t(task.failed ? "{action}: {count} done, {failed} failed" : "{action}: {count} done", { action: action.label, count: task.applied, failed: number(task.failed) });
+  finishedActions.set(finishedActions.value + 1);
   say({
     text,
     bad: task.failed > 0,

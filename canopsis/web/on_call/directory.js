@@ -48,6 +48,8 @@ function getDirectory() {
   return directory.value;
 }
 
+export const hasLoadedNames = () => getDirectory() !== NOT_LOADED;
+
 /** @param {string} id */
 export const contactName = (id) => getDirectory().contacts.find((contact) => contact.id === id)?.name || id;
 

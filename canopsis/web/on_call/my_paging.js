@@ -1,15 +1,17 @@
 /** My paging: a user's pages and shifts, and how they are reached. It is the first screen on a phone. */
-import { get, getOne, post } from "../base/api.js";
+import { finishedActions } from "../alarms/actions.js";
+import { get, getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { mayRead, usePage } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { format, inWords } from "../maintenance/days.js";
+import { AcknowledgeButton, ProblemsCard } from "../overview/cards.js";
+import { PROBLEMS } from "../overview/count.js";
 import { Devices } from "../push/devices.js";
 import { DEVICES } from "../push/subscription.js";
 import { Moment, State } from "../ui/format.js";
 import { Loading } from "../ui/placeholder.js";
-import { complain, say } from "../ui/toast.js";
 import { ensurePushChannel, Ladder, OWN_CONTACT } from "./ladder.js";
 import { Absences, AwayButton, Reminders } from "./own_shifts.js";
 
@@ -19,7 +21,9 @@ import { Absences, AwayButton, Reminders } from "./own_shifts.js";
 
 const PAGES_REFRESH_MS = 3000;
 const REFRESH_MS = 60_000;
+const PROBLEMS_REFRESH_MS = 5000;
 const FIRST_PAGES = 5;
+const MAX_PROBLEMS = 3;
 
 const listIfServed = async (/** @type {string} */ path) => (mayRead(path) ? (await get(path)).data : null);
 
@@ -67,7 +71,8 @@ function Cards({ own, shifts, devices, reload }) {
 }
 
 function Pages() {
-  const { page, error } = usePage("/api/v1/me/pages", {}, PAGES_REFRESH_MS);
+  const { page, error, reload } = usePage("/api/v1/me/pages", {}, PAGES_REFRESH_MS);
+  useEffect(() => finishedActions.watch(reload), []);
   const [limit, setLimit] = useState(FIRST_PAGES);
   const pages = page?.data ?? [];
   return html`<section class="card" aria-label=${t("My pages")}><h2>${t("My pages")}</h2>
@@ -76,16 +81,22 @@ function Pages() {
     ${page && !error && !pages.length && html`<p class="empty">${t("No open alarm has paged you.")}</p>`}
     <ul>${pages.slice(0, limit).map(pageRow)}</ul>
     ${pages.length > limit && html`<button class="more" onClick=${() => setLimit(Infinity)}>${t("{count} more", { count: pages.length - limit })}</button>`}
-  </section>`;
+  </section>
+  ${page && !pages.length && html`<${OtherProblems} />`}`;
+}
+
+function OtherProblems() {
+  const { page, reload } = usePage(PROBLEMS, { limit: MAX_PROBLEMS }, PROBLEMS_REFRESH_MS);
+  useEffect(() => finishedActions.watch(reload), []);
+  return page?.total ? html`<${ProblemsCard} page=${page} />` : null;
 }
 
 /** @param {Item} page */
-function pageRow({ alarm_id: id, name, state, output, created, is_handled: isHandled }) {
-  const report = () => say({ text: t("Acknowledging {name}", { name }) });
-  const acknowledge = () => post(`/api/v1/alarms/${id}/ack`, { with_followers: true }).then(report, complain);
+function pageRow(page) {
+  const { alarm_id: id, name, state, output, created, is_handled: isHandled } = page;
   return html`<li key=${id} class="problem"><${State} state=${state} />
-    <div><a href=${link({ item: id })} onClick=${follow}>${name}</a><p>${output}</p><small><${Moment} at=${created} /></small></div>
-    ${isHandled ? html`<small>${t("Handled")}</small>` : html`<button class="main" onClick=${acknowledge}>${t("Acknowledge")}</button>`}</li>`;
+    <div><a href=${link({ item: id })} onClick=${follow}>${name}</a><p>${output}</p></div><small><${Moment} at=${created} /></small>
+    ${isHandled ? html`<span class="tag">${t("Handled")}</span>` : html`<${AcknowledgeButton} problem=${page} />`}</li>`;
 }
 
 /** @param {{title: string, shifts: Shift[], empty: string, children?: any}} props */

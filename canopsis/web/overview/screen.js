@@ -1,4 +1,5 @@
 /** The overview: what needs attention now. With `board` in the address, it is a wall display. */
+import { finishedActions } from "../alarms/actions.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
 import { useReloadAfterUpgrade } from "../base/reload.js";
@@ -7,9 +8,9 @@ import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { OpenIncidents } from "../incidents/links.js";
 import { format } from "../maintenance/days.js";
-import { nameOnCall, teamName } from "../on_call/directory.js";
-import { Moment, State, STATES } from "../ui/format.js";
+import { displayName, nameOnCall } from "../on_call/directory.js";
 import { Loading } from "../ui/placeholder.js";
+import { Card, ProblemsCard, UNHANDLED } from "./cards.js";
 import { PROBLEMS, screenCount } from "./count.js";
 import { SafetyCheck } from "./safety_check.js";
 import { Trend } from "./trend.js";
@@ -30,8 +31,9 @@ export function Overview() {
   const filter = filterOf(state);
   const isFiltered = Object.keys(filter).length > 0;
   const [isExpanded, setExpanded] = useState(false);
+  const problemRequest = usePage(PROBLEMS, { ...filter, limit: MAX_ROWS }, FAST_MS);
   const requests = [
-    usePage(PROBLEMS, { ...filter, limit: MAX_ROWS }, FAST_MS),
+    problemRequest,
     usePage("/api/v1/alarms", { ...filter, unnotified: true, limit: 0 }, FAST_MS),
     usePage("/api/v1/alarm-trend", filter, SLOW_MS),
     usePage("/api/v1/on-call", { limit: MAX_ROWS }, SLOW_MS),
@@ -41,17 +43,19 @@ export function Overview() {
   ];
   const [problems, unnotified, trend, duties, windows, silent, missed] = requests.map((each) => each.page);
   const error = requests.find((each) => each.error)?.error;
+  useEffect(() => finishedActions.watch(problemRequest.reload), []);
   useReloadAfterUpgrade(Boolean(state.board));
   useEffect(() => screenCount.set(isFiltered ? null : (problems?.total ?? null)), [problems, isFiltered]);
   useEffect(() => () => screenCount.set(null), []);
 
-  const unhandled = { ...filter, unhandled: "true", sort: "-state,-created" };
-  return html`<main class="overview ${state.board ? "wall" : ""}" tabindex="0">
-    <div class="tools"><h1>${t("Overview")}</h1><span class="count">${Object.values(filter).join(", ")}</span>
+  const unhandled = { ...filter, ...UNHANDLED };
+  const filterLabels = Object.entries(filter).map(([field, value]) => displayName(field, value));
+  return html`<main class="overview problems-first ${state.board ? "wall" : ""}" tabindex="0">
+    <div class="tools"><h1>${t("Overview")}</h1><span class="count">${filterLabels.join(", ")}</span>
       <button class="quiet" onClick=${() => change({ board: state.board ? "" : "1" })}>${t(state.board ? "Exit the wall board" : "Wall board")}</button></div>
     ${error && html`<p class="stale" role="alert">${t("These figures are out of date.")} ${error}</p>`}
     ${!problems && !error && html`<${Loading} />`}
-    <${OpenIncidents} />
+    <div class="open-incidents"><${OpenIncidents} /></div>
     <div class="tiles">
       ${
         problems &&
@@ -68,11 +72,7 @@ export function Overview() {
     </div>
     <div class="cards"><div>
       ${missed && html`<${SafetyCheck} page=${missed} onMore=${isExpanded ? null : () => setExpanded(true)} />`}
-      ${
-        problems &&
-        html`<${Card} title=${t("Unhandled problems, by cause")} page=${problems} to=${unhandled} empty=${t("Nothing needs attention.")}
-        row=${(/** @type {Item} */ problem) => html`<${ProblemRow} problem=${problem} />`} />`
-      }
+      ${problems && html`<${ProblemsCard} page=${problems} filter=${filter} />`}
       ${trend && html`<section class="card"><h2>${t("Alarms in the last 24 hours")}</h2><${Trend} hours=${trend.data} /></section>`}
     </div><div>
       ${duties && html`<${Card} title=${t("On call now")} page=${duties} to=${{ screen: "on-call" }} empty=${t("There is no rota yet.")} row=${dutyRow} />`}
@@ -101,25 +101,6 @@ function UnnotifiedTile({ marked, missed, filter }) {
   const target = marked || !missed?.total ? { href: link({ ...filter, unnotified: "true" }), onClick: follow } : { href: "#safety-check" };
   return html`<a class="tile ${tone}" ...${target}><span>${t("Nobody notified")}</span><b>${count || isChecked ? number(count) : "?"}</b>
     <small>${listed}</small></a>`;
-}
-
-/** @param {{title: string, page: Item, to: Filter, empty: string, row: (item: Item) => any}} props */
-function Card({ title, page, to, empty, row }) {
-  const hidden = page.total - page.data.length;
-  return html`<section class="card" aria-label=${title}><h2>${title}</h2>
-    ${page.data.length ? html`<ul>${page.data.map(row)}</ul>` : html`<p class="empty">${empty}</p>`}
-    ${hidden > 0 && html`<a class="all" href=${link(to)} onClick=${follow}>${t("{count} more", { count: hidden })}</a>`}
-  </section>`;
-}
-
-/** @param {{problem: Item}} props */
-function ProblemRow({ problem }) {
-  const count = problem.unhandled;
-  const size = problem.is_handled ? t("{count} new behind it", { count }) : count > 1 && t("{count} alarm|{count} alarms", { count });
-  return html`<li class="problem ${STATES[problem.state]}"><${State} state=${problem.state} />
-    <div><a href=${link({ item: problem.alarm_id })} onClick=${follow}>${problem.name}</a> ${size && html`<span class="tag">${size}</span>`}
-      <p>${problem.output}</p></div>
-    <small>${teamName(problem.team)} <${Moment} at=${problem.since} /></small></li>`;
 }
 
 /** @param {Item} duty */
