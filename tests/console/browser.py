@@ -79,7 +79,7 @@ class Visitor:
     def await_screen(self):
         """Wait until the screen has its first content."""
         rows = ".row, td:not(:has([aria-busy])), .empty:not([aria-busy])"
-        content = f"main :is({rows}, .trend, .tile, .suggestion, .source-name, .welcome), .setup li"
+        content = f"main :is({rows}, .trend, .tile, .suggestion, .source-name, .welcome), .setup li, .incident li"
         expect(self.page.locator(content).first).to_be_visible()
 
     def await_live(self):

@@ -46,9 +46,11 @@ def await_storm(site: ConsoleSite):
 def pictures_of_the_manual(site: ConsoleSite) -> dict[str, str]:
     """Return the path on the web server of each picture."""
     [storm] = site.web.get("/api/v1/alarms?fold=true&infos.site=lyon").json["data"]
+    [incident] = site.web.get("/api/v1/incidents").json["data"]
     queries = {
         "overview": "screen=overview",
         "alarms": f"item={storm['_id']}",
+        "incident": f"screen=incidents&item={incident['_id']}",
         "hosts": "screen=hosts&item=component:db-par-2",
         "on-call": "screen=on-call&item=demo-web",
         "escalation": "screen=notification-rules&item=demo-critical",
@@ -66,7 +68,7 @@ def pictures_of_the_manual(site: ConsoleSite) -> dict[str, str]:
 def pictures_of_every_screen(site: ConsoleSite) -> dict[str, str]:
     screens = {name: f"/console?screen={name}" for name in SCREENS}
     details = {name: path for name, path in pictures_of_the_manual(site).items() if path not in screens.values()}
-    for name in ("incidents", "runs", "runbooks", "jobs", "status-pages", "contacts", "notifications"):
+    for name in ("runs", "runbooks", "jobs", "status-pages", "contacts", "notifications"):
         first = site.web.get(f"/api/v1/{name}").json["data"][0]
         details[f"console-{name}"] = f"{screens[name]}&item={first.get('id') or first['_id']}"
     return screens | details

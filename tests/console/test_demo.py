@@ -147,7 +147,7 @@ def test_the_inventory_reports_and_incidents_show_names(visitor, site):
     expect(page.locator("[value='business_service:demo-orders']")).to_have_text("Order database")
     visitor.open("screen=incidents")
     page.get_by_role("button", name="Lyon is cut off").click()
-    expect(page.locator(".drawer")).to_contain_text("Claire Dubois (demo-claire-phone)")
+    expect(page.get_by_role("region", name="Timeline")).to_contain_text("Claire Dubois (demo-claire-phone)")
 
 
 def test_the_details_of_a_notification_name_its_recipient(visitor, site):

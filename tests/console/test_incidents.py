@@ -88,7 +88,12 @@ def test_a_page_leads_to_an_update_in_a_subscribers_mailbox(phone, inbox):
     tap(page.get_by_label("Name"), "some-operator")
     tap(page.get_by_label("Password"), f"{PASSWORD}\n")
     tap(page.get_by_role("button", name="Declare a major incident"))
+    expect(dialog.get_by_label("Title")).to_have_value("")
+    assert phone.site.web.get("/api/v1/incidents").json["total"] == 0
+    tap(dialog.get_by_label("Title"), "The database is full")
+    tap(dialog.get_by_role("button", name="Declare"))
     tap(page.get_by_role("button", name="Publish an update"))
+    expect(dialog).to_contain_text("its subscribers get it by mail")
     tap(dialog.get_by_label("Title"), "Orders fail")
     tap(dialog.get_by_label("Message"), "We are working on it.")
     phone.take_picture("incident-phone-publish")
@@ -109,7 +114,7 @@ def test_a_role_is_paged_and_the_timeline_shows_it_beside_a_note(phone, inbox):
     page.get_by_role("button", name="Add", exact=True).tap()
     expect(page.locator(".entry-note")).to_contain_text("The <b>logs</b> filled the disk")
     expect(page.locator(".entry-sent", has_text="bob@example.org")).to_be_visible()
-    assert page.locator(".drawer").evaluate("box => box.scrollWidth <= box.clientWidth")
+    assert page.locator("main").evaluate("box => box.scrollWidth <= box.clientWidth")
     phone.take_picture("incident-phone")
     assert phone.accessibility_violations() == []
 
@@ -123,12 +128,14 @@ def test_the_overview_leads_to_the_incident_which_is_edited_and_reviewed_in_fren
         expect(banner).to_contain_text("Ann Weber")
         visitor.take_picture("incident-overview-fr")
         banner.click()
+        page.get_by_text("Plus", exact=True).click()
         page.get_by_role("button", name="Modifier").click()
         dialog.get_by_label("Titre").fill("Disque plein")
         expect(dialog.locator("textarea.source")).to_have_count(0)
         visitor.take_picture("incident-edit-fr")
         dialog.get_by_role("button", name="Enregistrer").click()
-        expect(page.get_by_role("row", name="Disque plein")).to_be_visible()
+        expect(page.get_by_role("heading", name="Disque plein", level=1)).to_be_visible()
+        page.get_by_text("Plus", exact=True).click()
         with page.expect_download() as download:
             page.get_by_role("button", name="Enregistrer le bilan").click()
         visitor.take_picture("incident-fr")
@@ -167,6 +174,7 @@ def test_an_incident_is_declared_from_nothing_and_an_alarm_joins_it(phone, canop
     expect(join).to_be_visible()
     phone.take_picture("incident-phone-alarm")
     join.tap()
+    dialog.get_by_role("button", name="Add").tap()
     expect(page.locator(".incident-alarms")).to_contain_text("db01/disk")
     assert canopsis("incidents", "resolve", "open") == (0, "Resolved: Wrong prices.\n")
 

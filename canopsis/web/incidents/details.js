@@ -1,10 +1,10 @@
-/** One major incident: its actions, roles, alarms and timeline. */
+/** The page of one major incident: its actions, roles, alarms and timeline. */
 import { call, get, post } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
-import { change, follow, link } from "../base/route.js";
+import { change, follow, link, route } from "../base/route.js";
 import { brief, exact, language, t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { PagedInWords } from "../alarms/manual_pages.js";
@@ -23,7 +23,7 @@ import { INCIDENT, INCIDENTS, severityOf } from "./links.js";
 /** @typedef {{incident: Item, changed: () => void}} Props */
 
 const REFRESH_MS = 5000;
-const FIRST_ALARMS = 3;
+const FIRST_ALARMS = 10;
 const ROLES = [
   { name: "lead", label: "Incident lead" },
   { name: "communicator", label: "Communicator" },
@@ -34,37 +34,41 @@ const mayAct = () => may(operation("PATCH", INCIDENT));
 /** @param {Item} incident */
 export const durationOf = ({ began, resolved }) => lasted(Math.max(0, Math.round((resolved ?? Date.now() / 1000) - began)));
 
-/** @param {{id: string, done: () => void}} props `done` reloads the list */
-export function Details({ id, done }) {
+/** @param {{id: string}} props */
+export function IncidentPage({ id }) {
   const path = `${INCIDENTS}/${encodeURIComponent(id)}`;
   const { page, error, reload } = usePage(path, {}, REFRESH_MS, INCIDENT);
   const timeline = usePage(`${path}/timeline`, { language: language() }, REFRESH_MS, `${INCIDENT}/timeline`);
   const changed = () => {
     reload();
     timeline.reload();
-    done();
   };
   const incident = page?.data[0];
   const props = { incident, changed };
-  return html`<aside class="drawer incident" aria-label=${t("Details")}>
-    <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
+  return html`<main class="incident" tabindex="0">
+    <a class="back" href=${link({ ...route.value, item: "" })} onClick=${follow}>‹ ${t("All major incidents")}</a>
     ${error && html`<p class="error" role="alert">${error}</p>`}
     ${!incident && !error && html`<${Loading} />`}
     ${
       incident &&
-      html`<header><span class="severity ${incident.open ? "open" : ""}">${severityOf(incident)} · ${worded("phase", incident.phase)}</span>
-        <h2>${incident.title}</h2></header>
-      <${Actions} ...${props} deleted=${done} /><${Facts} ...${props} /><${Alarms} ...${props} />
-      <h3>${t("Timeline")}</h3>
-      ${mayAct() && html`<${NoteForm} ...${props} />`}
-      <ol class="steps">${timeline.page?.data.map(entryRow).reverse()}</ol>
-      ${incident.truncated && html`<p class="explained">${t("Some followers or entries are missing, because there are too many.")}</p>`}`
+      html`<header><div><h1>${incident.title}</h1>
+        <span class="severity ${incident.open ? "open" : ""}">${severityOf(incident)} · ${worded("phase", incident.phase)}</span></div>
+        <${Actions} ...${props} /></header>
+      <div class="incident-columns">
+        <section><${Facts} ...${props} /></section>
+        <section class="incident-timeline" aria-label=${t("Timeline")}><h2>${t("Timeline")}</h2>
+          ${mayAct() && html`<${NoteForm} ...${props} />`}
+          <ol class="steps">${timeline.page?.data.map(entryRow).reverse()}</ol>
+          ${incident.truncated && html`<p class="explained">${t("Some followers or entries are missing, because there are too many.")}</p>`}
+        </section>
+        <${Alarms} ...${props} />
+      </div>`
     }
-  </aside>`;
+  </main>`;
 }
 
-/** @param {Props & {deleted: () => void}} props */
-function Actions({ incident, changed, deleted }) {
+/** @param {Props} props */
+function Actions({ incident, changed }) {
   /** @type {Item[]} */
   const allPages = usePage(STATUS_PAGES, { limit: 1000 }).page?.data ?? [];
   const pages = allPages.filter(({ access = "off" }) => access !== "off");
@@ -82,19 +86,20 @@ function Actions({ incident, changed, deleted }) {
   const remove = async () => {
     await call("DELETE", pathOf(incident));
     change({ item: "" });
-    deleted();
   };
   const askToDelete = () =>
     confirm(t("Delete {id}?", { id: incident.title }), remove, {
       text: t("Its timeline is lost. Published updates stay."),
       button: t("Delete"),
     });
-  return html`<div class="actions" role="group" aria-label=${t("Actions")}>
+  return html`<div class="actions main-actions" role="group" aria-label=${t("Actions")}>
     ${mayPublish && (isOnePage ? publishButtons : html`<${Menu} label=${t("Publish an update")}>${publishButtons}<//>`)}
     ${mayAct() && incident.open && html`<button onClick=${() => askToResolve(incident, pages, changed).catch(complain)}>${t("Resolve")}</button>`}
-    ${mayAct() && html`<button onClick=${() => askToEdit(incident, changed).catch(complain)}>${t("Edit")}</button>`}
-    <button onClick=${() => saveReview().catch(complain)}>${t("Save the review")}</button>
-    ${may(operation("DELETE", INCIDENT)) && html`<button class="quiet" onClick=${askToDelete}>${t("Delete")}</button>`}
+    <${Menu} label=${t("More")}>
+      ${mayAct() && html`<button onClick=${() => askToEdit(incident, changed).catch(complain)}>${t("Edit")}</button>`}
+      <button onClick=${() => saveReview().catch(complain)}>${t("Save the review")}</button>
+      ${may(operation("DELETE", INCIDENT)) && html`<button onClick=${askToDelete}>${t("Delete")}</button>`}
+    <//>
   </div>
   ${ongoingOn && html`<p class="error" role="status">${t("{pages} will still show it as ongoing, until you publish a last update.", { pages: ongoingOn })}</p>`}`;
 }
@@ -118,7 +123,7 @@ function Facts({ incident, changed }) {
       <dd>${[lasted(down), ...parts].filter(Boolean).join(", ")}</dd>`;
   };
   return html`<dl>${ROLES.map(roleRow)}<dt>${t("Began")}</dt><dd>${brief(incident.began)}</dd><dt>${t("Duration")}</dt><dd>${durationOf(incident)}</dd></dl>
-    ${incident.downtimes.length > 0 && html`<h3>${t("Downtime")}</h3><dl>${incident.downtimes.map(downtimeRow)}</dl>`}`;
+    ${incident.downtimes.length > 0 && html`<h2>${t("Downtime")}</h2><dl>${incident.downtimes.map(downtimeRow)}</dl>`}`;
 }
 
 /** @param {Props} props */
@@ -135,8 +140,9 @@ function Alarms({ incident, changed }) {
       ${!causeId && mayAct() && html`<button class="quiet" aria-label=${label} onClick=${askToRemove}>✕</button>`}</li>`;
   };
   const hidden = alarms.length - limit;
-  return html`<h3>${t("Alarms")} <small>${alarms.length}</small></h3><ul class="incident-alarms">${alarms.slice(0, limit).map(row)}</ul>
-    ${hidden > 0 && html`<button class="quiet" onClick=${() => setLimit(Infinity)}>${t("{count} more", { count: hidden })}</button>`}`;
+  return html`<section><h2>${t("Alarms")} <small>${alarms.length}</small></h2>
+    <ul class="incident-alarms">${alarms.slice(0, limit).map(row)}</ul>
+    ${hidden > 0 && html`<button class="quiet" onClick=${() => setLimit(Infinity)}>${t("{count} more", { count: hidden })}</button>`}</section>`;
 }
 
 /** @param {Props} props */

@@ -36,10 +36,12 @@ async function loadCommonFields() {
 /** @param {Item} values @returns {Item} */
 const bodyOf = (values) => ({ ...values, business_services: (values.business_services ?? []).map((/** @type {Item} */ each) => each.id) });
 
-/** @param {() => void} done */
-export async function askToDeclare(done) {
-  const declare = (/** @type {Item} */ values) => post(INCIDENTS, bodyOf(values)).then(showIncident).then(done);
-  ask(t("Declare a major incident"), { properties: await loadCommonFields(), required: ["title"] }, declare, { button: t("Declare") });
+/** @param {string[]} [alarms] the ids of its first alarms */
+export async function askToDeclare(alarms = []) {
+  const declare = (/** @type {Item} */ values) => post(INCIDENTS, { ...bodyOf(values), alarms }).then(showIncident);
+  const summary = () => t("You become its lead. Nobody is paged, and nothing is published yet.");
+  const schema = { properties: await loadCommonFields(), required: ["title"], "x-summary": summary };
+  ask(t("Declare a major incident"), schema, declare, { button: t("Declare") });
 }
 
 /** @param {Item} incident @param {() => void} done */

@@ -7,6 +7,7 @@ import { may } from "../base/me.js";
 import { follow, link, show } from "../base/route.js";
 import { t } from "../base/text.js";
 import { worded } from "../forms/control.js";
+import { confirm } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -41,9 +42,13 @@ export function IncidentOfAlarm({ alarm }) {
   /** @type {Item[]} */
   const open = usePage(INCIDENTS, { open: true, limit: MAX_SHOWN }).page?.data ?? [];
   if (own.some((each) => each.open) || !may(operation("POST", INCIDENTS))) return own.map(banner);
-  const send = (/** @type {string} */ path) => post(path, { alarms: [alarm._id] }).then(showIncident, complain);
-  const joinButton = (/** @type {Item} */ { _id, title }) =>
-    html`<button class="quiet" onClick=${() => send(`${INCIDENTS}/${_id}/alarms`)}>${t("Add to “{title}”", { title })}</button>`;
-  return html`<div class="incident-buttons"><button onClick=${() => send(INCIDENTS)}>${t("Declare a major incident")}</button>
+  const declare = () => import("./forms.js").then(({ askToDeclare }) => askToDeclare([alarm._id])).catch(complain);
+  const joinButton = (/** @type {Item} */ { _id, title }) => {
+    const label = t("Add to “{title}”", { title });
+    const join = () => post(`${INCIDENTS}/${_id}/alarms`, { alarms: [alarm._id] }).then(showIncident);
+    const text = t("The alarm joins this major incident, with all alarms of its group.");
+    return html`<button class="quiet" onClick=${() => confirm(label, join, { text, button: t("Add") })}>${label}</button>`;
+  };
+  return html`<div class="incident-buttons"><button onClick=${declare}>${t("Declare a major incident")}</button>
     ${may(operation("POST", `${INCIDENT}/alarms`)) && open.map(joinButton)}</div>${own.map(banner)}`;
 }

@@ -1,12 +1,14 @@
-/** The list of major incidents. */
+/** The list of major incidents, or the page of one. */
 import { operation } from "../base/document.js";
-import { html } from "../base/html.js";
+import { html, useLayoutEffect } from "../base/html.js";
 import { may } from "../base/me.js";
+import { route } from "../base/route.js";
+import { useStore } from "../base/store.js";
 import { brief, t } from "../base/text.js";
 import { worded } from "../forms/control.js";
 import { List } from "../lists/list.js";
 import { complain } from "../ui/toast.js";
-import { Details, durationOf } from "./details.js";
+import { durationOf, IncidentPage } from "./details.js";
 import { askToDeclare } from "./forms.js";
 import { INCIDENTS } from "./links.js";
 
@@ -19,10 +21,13 @@ const CELLS = {
   duration: durationOf,
 };
 
-/** @param {() => void} reload */
-const tools = (reload) =>
+const tools = () =>
   may(operation("POST", INCIDENTS)) &&
-  html`<button class="main" onClick=${() => askToDeclare(reload).catch(complain)}>${t("Declare a major incident")}</button>`;
+  html`<button class="main" onClick=${() => askToDeclare().catch(complain)}>${t("Declare a major incident")}</button>`;
 
 /** @param {{screen: import("../screens.js").Screen}} props */
-export const Incidents = ({ screen }) => html`<${List} screen=${screen} cells=${CELLS} tools=${tools} details=${Details} />`;
+export function Incidents({ screen }) {
+  const { item } = useStore(route);
+  useLayoutEffect(() => void scrollTo(0, 0), [item]);
+  return item ? html`<${IncidentPage} key=${item} id=${item} />` : html`<${List} screen=${screen} cells=${CELLS} tools=${tools} />`;
+}

@@ -54,5 +54,9 @@ export function askForUpdate(page, value, send, heading = value.title || t("New 
       .map((/** @type {Item} */ service) => ({ ...service, state: "operational" }));
     return send({ phase: "investigating", ...update, services: [...services, ...removed] });
   };
-  ask(heading, updateSchema(page), publish, { value, button: t("Publish") });
+  const summary = () =>
+    page.subscriptions
+      ? t("This appears on {title} at once, and its subscribers get it by mail. A mail cannot be recalled.", page)
+      : t("This appears on {title} at once. No mail is sent.", page);
+  ask(heading, { ...updateSchema(page), "x-summary": summary }, publish, { value, button: t("Publish") });
 }
