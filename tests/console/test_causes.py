@@ -77,7 +77,7 @@ def test_visible_alarms_are_grouped_under_a_late_root_cause_that_sorts_first(adm
     admin.await_live()
     expect(rows).to_have_count(4)
     site.send(host(f"{name}-sw", 2, timestamp=time.time() - 60), check(f"{name}-other", 1))
-    expect(button(admin, "2 causes, 14 alarms")).to_be_visible()
+    expect(button(admin, "2 problems, 14 alarms")).to_be_visible()
     expect(rows.first).to_contain_text("13 alarmsPING failed")
     admin.press("n")
     expect(rows).to_contain_text([f"{name}-sw", f"{name}-other"])
@@ -94,7 +94,7 @@ def test_visible_alarms_are_grouped_under_a_late_root_cause_that_sorts_first(adm
     admin.press("o")
     expect(rows).to_have_count(2)
 
-    button(admin, "2 causes, 14 alarms").click()
+    button(admin, "2 problems, 14 alarms").click()
     expect(rows).to_have_count(14)
     expect(admin.row(f"behind {name}-sw")).to_have_count(BEHIND)
 
@@ -103,7 +103,7 @@ def test_an_action_on_a_cause_applies_to_its_group_and_undo_reverts_only_that_ac
     site.send(check(f"{storm}-h0", 2, event_type="ack", author="bob"))
     eventually(lambda: site.alarms(f"&search={storm}&acked=true") == 1)
     admin.open(f"search={storm}")
-    expect(button(admin, "1 cause, 13 alarms")).to_be_visible()
+    expect(button(admin, "1 problem, 13 alarms")).to_be_visible()
     admin.press("j", "a")
     expect(admin.status_message("Acknowledge: 12 done")).to_be_visible()
     admin.press("u")
@@ -115,7 +115,7 @@ def test_expanded_alarms_appear_under_their_cause_and_a_saved_view_keeps_the_set
     admin.open(f"search={storm}&by=resource")
     expect(admin.page.locator(".heading")).to_have_count(1)
     admin.page.get_by_text("Display", exact=True).click()
-    admin.page.get_by_label("One line for each cause").click()
+    admin.page.get_by_label("One line for each problem").click()
     expect(admin.page.locator(".heading")).to_have_count(3)
     admin.page.get_by_text("Views", exact=True).click()
     admin.page.get_by_role("button", name="Save this view").click()
@@ -140,7 +140,7 @@ def test_a_cause_row_shows_the_worst_state_of_its_group_in_french_on_a_phone(bro
     await_lines(site, name, 1)
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
         visitor.open(f"search={name}")
-        expect(button(visitor, "1 cause, 2 alarmes")).to_be_visible()
+        expect(button(visitor, "1 problème, 2 alarmes")).to_be_visible()
         expect(visitor.page.locator(".row")).to_have_class([re.compile("critical")])
         button(visitor, "2 alarmes").tap()
         expect(visitor.page.locator(".row")).to_have_count(2)
@@ -162,10 +162,10 @@ def test_an_alarm_storm_triggers_one_desktop_notification(browser, site, session
         site.send(*followers(name)[:6])
         site.send(host(f"{name}-sw", 2), *followers(name)[6:])
         await_lines(site, name, BEHIND)
-        eventually(lambda: page.clock.run_for(25) or button(visitor, "1 cause, 13 alarms").is_visible())
+        eventually(lambda: page.clock.run_for(25) or button(visitor, "1 problem, 13 alarms").is_visible())
         page.clock.resume()
         site.send(check(f"{name}-other", 1))
-        expect(button(visitor, "2 causes, 14 alarms")).to_be_visible()
+        expect(button(visitor, "2 problems, 14 alarms")).to_be_visible()
         page.clock.fast_forward(5000)
         eventually(lambda: f"warning: {name}-other disk" in page.evaluate("notices"))
         assert page.evaluate("notices") == [f"critical: {name}-sw", f"warning: {name}-other disk"]
@@ -189,7 +189,7 @@ def test_an_operator_groups_alarms_names_another_cause_and_takes_one_out(admin, 
     admin.row(f"{name}_a").click()
     expect(page.get_by_role("complementary", name="Details").get_by_role("heading").first).to_contain_text(f"{name}_a")
     button(admin, "Take out of the group").click()
-    expect(button(admin, "2 causes, 3 alarms")).to_be_visible()
+    expect(button(admin, "2 problems, 3 alarms")).to_be_visible()
 
 
 def test_the_grouping_rule_form_shows_the_fields_of_the_chosen_method(admin, site, name):
@@ -246,7 +246,7 @@ def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser
         site.send(*behind[:270], switch, *behind[270:], check("db1", 2))
         expect(rows.first).to_contain_text(re.compile(r"sw-par-01.*\d alarms"))
         first = time.monotonic() - begin
-        expect(button(visitor, "3 causes, 543 alarms")).to_be_visible()
+        expect(button(visitor, "3 problems, 543 alarms")).to_be_visible()
         sys.stdout.write(f"the switch is first after {first:.1f} s, whole after {time.monotonic() - begin:.1f} s\n")
         visitor.take_picture("storm")
         visitor.press("n")
@@ -256,7 +256,7 @@ def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser
         assert [each["component"] for each in alarms_of(site, "acked=false")] == ["db1", "mail1"]
 
         site.send(*(each | {"state": 0} for each in (switch, *behind[9:])))
-        expect(button(visitor, "3 causes, 11 alarms")).to_be_visible()
+        expect(button(visitor, "3 problems, 11 alarms")).to_be_visible()
         expect(visitor.row("host0")).to_contain_text("9 alarms")
         assert [each["component"] for each in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]
 
@@ -338,7 +338,7 @@ def test_the_handover_report_counts_by_cause_and_names_who_is_on_call(admin, sit
         button(admin, "Handover report").click()
         report = admin.page.get_by_role("dialog").locator("pre")
         expect(report).to_contain_text(f"On call, {storm}: Ann Lee")
-        expect(report).to_contain_text(f"Unhandled (1 cause, 12 alarms)\n- critical: {storm}-sw")
+        expect(report).to_contain_text(f"Unhandled (1 problem, 12 alarms)\n- critical: {storm}-sw")
     finally:
         for kind in ("rotas", "contacts"):
             site.web.call("DELETE", f"/api/v1/{kind}/{storm}")

@@ -22,17 +22,17 @@ ENGLISH = {
     "better": "better",
     "worse": "worse",
     "funnel_columns": "|This period|Before",
-    "incidents": "Incidents",
+    "incidents": "Problems",
     "median_to_acknowledge": "Median time to acknowledge",
     "median_to_recover": "Median time to recover",
     "never_acknowledged": "Never acknowledged",
     "healed_untouched": "Alarms healed untouched",
     "pages": "Pages",
     "of": "{count} of {total}",
-    "per_day": "Incidents per day",
+    "per_day": "Problems per day",
     "legend": "This period|Before",
     "response": "Response times",
-    "response_columns": "|Incidents|Median|90th percentile|Mean",
+    "response_columns": "|Problems|Median|90th percentile|Mean",
     "to_acknowledge": "To acknowledge",
     "to_recover": "To recover",
     "funnel": "From events to pages",
@@ -63,7 +63,7 @@ ENGLISH = {
         "are one. Night is from 22:00 to 08:00."
     ),
     "definitions": (
-        "An incident is an alarm or a group of alarms, unless it stayed muted. A page is a delivered message that asks "
+        "A problem is an alarm or a group of alarms, unless it stayed muted. A page is a delivered message that asks "
         "for attention. Figures in brackets are those of the period before."
     ),
     "units": "d|h|min|s",

@@ -3,9 +3,9 @@ import { html, useMemo, useState } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { displayName } from "../on_call/directory.js";
-import { shown, State } from "../ui/format.js";
+import { State } from "../ui/format.js";
 import { PROBLEM_STATES } from "../why/problem_state.js";
-import { FLAGS, INFO, infosOf, isHeld, reader, titleOf } from "./fields.js";
+import { INFO, infosOf, isHeld, reader, titleOf } from "./fields.js";
 import { businessServiceLabels } from "./naming.js";
 
 /** @typedef {import("./list.js").Row} Row */
@@ -14,9 +14,15 @@ import { businessServiceLabels } from "./naming.js";
 const FEW = 6;
 const MANY = 40;
 
-const FACETS = ["state", "unnotified", "unhandled", "maintenance", "team", "owner", "assignee", "acked", "acked_by", "snoozed", "component", "resource", "parent", "connector", "connector_name", "tag"];
-/** Facets that are shown only while some alarm has the mark. */
-const RARE_MARKS = ["unnotified", "maintenance"];
+/** The labels of the alarms with and without each mark. A mark is offered only while some alarm has it. */
+const MARKS = new Map([
+  ["unnotified", [{ label: "Nobody notified" }, { label: "No missed notification" }]],
+  ["unhandled", [{ label: "Unhandled" }, { label: "Handled or OK" }]],
+  ["acked", [{ label: "Acknowledged" }, { label: "Not acknowledged" }]],
+  ["snoozed", [{ label: "Snoozed" }, { label: "Not snoozed" }]],
+  ["maintenance", [{ label: "In maintenance" }, { label: "Not in maintenance" }]],
+]);
+const FACETS = ["state", ...MARKS.keys(), "team", "owner", "assignee", "acked_by", "component", "resource", "parent", "connector", "connector_name", "tag"];
 /** @type {Record<string, string>} what parts several values, where a list takes them: all of the tags, any of the others */
 const SEVERAL = { state: ",", tag: "\t", team: "\t", owner: "\t", assignee: "\t", parent: "\t" };
 
@@ -37,12 +43,12 @@ export function Facets({ list, filter, change }) {
   const rows = useStore(list.tally);
   const facets = useMemo(() => (rows ? FACETS.map((name) => ({ name, counts: counted(rows, name), labels: businessServiceLabels(rows, name) })) : []), [rows]);
   const says = (/** @type {{name: string, counts: [string, number][]}} */ { name, counts }) =>
-    filter[name] || counts.some(([value]) => !RARE_MARKS.includes(name) || value === "true");
+    filter[name] || counts.some(([value]) => !MARKS.has(name) || value === "true");
   const infos = [...new Set([...infosOf(rows), ...Object.keys(filter).filter((name) => name.startsWith(INFO) && filter[name])])];
   const held = useMemo(() => rows?.filter((row) => row.state && isHeld(row)).length ?? 0, [rows]);
   const heldNote = held > 0 && html`<p class="held">${t("Includes {count} in maintenance or delayed, unlike the counters above.", { count: held })}</p>`;
   return html`<aside class="facets" aria-label=${t("Filters")}>
-    ${facets.filter(says).map((each) => html`<section key=${each.name}><h2>${titleOf(each.name)}</h2><${Facet} ...${each} filter=${filter} change=${change} />${each.name === "state" && heldNote}</section>`)}
+    ${facets.filter(says).map((each) => html`<section key=${each.name}><h2 class=${MARKS.has(each.name) ? "hidden" : ""}>${titleOf(each.name)}</h2><${Facet} ...${each} filter=${filter} change=${change} />${each.name === "state" && heldNote}</section>`)}
     ${rows && html`<section><h2>${t("Problem state")}</h2><${ProblemStates} filter=${filter} change=${change} /></section>`}
     ${rows && infos.length > 0 && html`<section><h2>${t("Infos")}</h2>
       ${infos.map((name) => html`<${Info} key=${name} name=${name} rows=${rows} filter=${filter} change=${change} />`)}</section>`}
@@ -96,5 +102,6 @@ function Facet({ name, counts, labels, filter, change }) {
 /** @param {string} name @param {string} value */
 function labelOf(name, value) {
   if (name === "state") return html`<${State} state=${Number(value)} />`;
-  return name in FLAGS ? shown(name, value === "true") : displayName(name, value);
+  const mark = MARKS.get(name);
+  return mark ? t(mark[value === "true" ? 0 : 1].label) : displayName(name, value);
 }

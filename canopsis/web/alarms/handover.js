@@ -52,7 +52,7 @@ export function handover(rows, folds, duties) {
     const size = (/** @type {Row} */ row) => behind.get(row._id)?.length ?? 0;
     const noted = (/** @type {Row} */ row) => (size(row) ? `${note(row)}, ${t("{count} behind it", { count: size(row) })}` : note(row));
     const described = (/** @type {Row} */ row) => ({ ...row, output: row.output || actual.get(row._id)?.output || "" });
-    const count = heads.length < found.length ? `${t("{count} cause|{count} causes", { count: heads.length })}, ${t("{count} alarm|{count} alarms", { count: found.length })}` : number(found.length);
+    const count = heads.length < found.length ? `${t("{count} problem|{count} problems", { count: heads.length })}, ${t("{count} alarm|{count} alarms", { count: found.length })}` : number(found.length);
     lines.push("", `${t(title)} (${count})`, ...heads.slice(0, MOST).map((row) => lineOf(described(row), noted(row))));
     if (heads.length > MOST) lines.push(`- ${t("{count} more", { count: heads.length - MOST })}`);
   }

@@ -39,7 +39,7 @@ export function shortcuts(list, selection) {
     { key: "u", label: t("Undo"), act: undo },
     { key: "Enter", label: t("Details"), act: () => selection.at && change({ item: selection.at }) },
     { key: "Escape", label: t("Close, or clear the selection"), act: () => (route.value.item ? change({ item: "" }) : selection.none()) },
-    { key: "o", label: t("Open or close the line of a cause"), act: open },
+    { key: "o", label: t("Open or close the line of a problem"), act: open },
     { key: "g", label: t("Close or open all groups"), act: () => list.fold([...new Set(list.places.values())]) },
     { key: "n", label: t("Show new alarms"), act: () => list.settle() },
   ];

@@ -122,7 +122,7 @@ function Tools({ list, filter, sort }) {
     <${Views} />
     <${Menu} label=${t("Display")} plain=${true}>
       ${tick(t("Move rows even while I work in the list"), follow, () => prefer({ follow: !follow }))}
-      ${tick(t("One line for each cause"), isFolded(route.value), switchFolding)}
+      ${tick(t("One line for each problem"), isFolded(route.value), switchFolding)}
       ${tick(t("Compact rows"), dense, () => (prefer({ dense: !dense }), change({ dense: "" }, { replace: true })))}
       ${tick(t("Filter panel"), facets, () => prefer({ facets: !facets }))}
       ${tick(t("Notify me of new alarms"), alert !== "", () => choose(filter, alert ? "" : "notice"))}

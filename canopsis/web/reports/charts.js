@@ -41,7 +41,7 @@ export function DailyChart({ report: { days, current, previous }, alarms }) {
  * @param {{report: Item}} props
  */
 export function Funnel({ report: { current, previous } }) {
-  const stages = { events: t("Events"), alarms: t("Alarms"), incidents: t("Incidents"), pages: t("Pages") };
+  const stages = { events: t("Events"), alarms: t("Alarms"), incidents: t("Problems"), pages: t("Pages") };
   const widest = Math.log1p(Math.max(1, ...Object.keys(stages).map((name) => current[name])));
   const shown = (/** @type {number | null} */ count) => (count === null ? "–" : number(count));
   return html`<dl class="funnel">${Object.entries(stages).map(

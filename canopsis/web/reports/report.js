@@ -33,7 +33,7 @@ export function Report({ report, people }) {
     <p class="notes">${notesOf(report).join(" ")}</p>
     <${Tiles} report=${report} alarms=${alarms} />
     <div class="sections">
-      <section class="card wide"><h3>${t("Incidents per day")}</h3><${DailyChart} report=${report} alarms=${alarms} /></section>
+      <section class="card wide"><h3>${t("Problems per day")}</h3><${DailyChart} report=${report} alarms=${alarms} /></section>
       <${ResponseTimes} report=${report} />
       <section class="card"><h3>${t("From events to pages")}</h3><${Funnel} report=${report} /></section>
       <${SlaResults} report=${report} />
@@ -42,7 +42,7 @@ export function Report({ report, people }) {
       <${Repairs} report=${report} />
       <${People} people=${people} />
     </div>
-    <p class="notes">${t("An incident is an alarm or a group of alarms, unless it stayed muted. A page is a delivered message that asks for attention. Figures in brackets are those of the period before.")}</p>`;
+    <p class="notes">${t("A problem is an alarm or a group of alarms, unless it stayed muted. A page is a delivered message that asks for attention. Figures in brackets are those of the period before.")}</p>`;
 }
 
 /** @param {Item} report */
@@ -69,7 +69,7 @@ function Tiles({ report: { current, previous, trends = {} }, alarms }) {
   const sent = { screen: "notifications", state: "sent", from: `${current.start}`, to: `${current.stop}` };
   /** @type {[string, (figures: Item) => string, Filter, string?][]} */
   const tiles = [
-    [t("Incidents"), (each) => count(each.incidents), incidents, trends.incidents],
+    [t("Problems"), (each) => count(each.incidents), incidents, trends.incidents],
     [
       t("Median time to acknowledge"),
       (each) => duration(each.time_to_acknowledge.median),
@@ -112,9 +112,9 @@ function ResponseTimes({ report }) {
     ...["median", "p90", "mean"].map((figure) => compared(report, (each) => duration(each[name][figure]))),
   ];
   const rows = [row(t("To acknowledge"), "time_to_acknowledge"), row(t("To recover"), "time_to_recover")];
-  const header = ["", t("Incidents"), t("Median"), t("90th percentile"), t("Mean")];
+  const header = ["", t("Problems"), t("Median"), t("90th percentile"), t("Mean")];
   const { ongoing } = report.current;
-  const note = ongoing > 0 && t("{count} incident has not ended.|{count} incidents have not ended.", { count: ongoing });
+  const note = ongoing > 0 && t("{count} problem has not ended.|{count} problems have not ended.", { count: ongoing });
   return html`<${Figures} title=${t("Response times")} header=${header} rows=${rows} note=${note} />`;
 }
 

@@ -69,7 +69,7 @@ def test_a_requested_report_arrives_with_its_files_and_a_link(scheduled, inbox):
     sender.close()
     [mail] = inbox.mails
     assert mail["To"] == "lead@example.org"
-    assert "Incidents\u00a0: 1\r\n" in mail.get_body().get_content()
+    assert "Problèmes\u00a0: 1\r\n" in mail.get_body().get_content()
     assert "https://canopsis.example.org/console?screen=reports&period=2037-W43" in mail.get_body().get_content()
     files = {each.get_filename(): each.get_payload(decode=True)[:4] for each in mail.iter_attachments()}
     assert files == {"report-2037-W43.pdf": b"%PDF", "report-2037-W43.csv": "\ufeffs".encode()}

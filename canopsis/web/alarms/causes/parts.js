@@ -66,8 +66,8 @@ export function Counter({ list }) {
     return { lines: heads.length, standIns: heads.filter((row) => row.isStandIn).length, unhandled: countProblems(rows ?? []), hidden: [...behind.values()].reduce((sum, each) => sum + each.length, 0) };
   }, [rows]);
   const folded = isFolded(useStore(route));
-  return counts.hidden > 0 && html`<button class="causes" aria-pressed=${folded} title=${t("One line for each cause")} onClick=${switchFolding}>
-    ${t("{count} cause|{count} causes", { count: counts.lines })}${counts.unhandled < counts.lines && ` (${t("{count} unhandled", { count: counts.unhandled })})`}, ${alarms(counts.lines - counts.standIns + counts.hidden)}</button>`;
+  return counts.hidden > 0 && html`<button class="causes" aria-pressed=${folded} title=${t("One line for each problem")} onClick=${switchFolding}>
+    ${t("{count} problem|{count} problems", { count: counts.lines })}${counts.unhandled < counts.lines && ` (${t("{count} unhandled", { count: counts.unhandled })})`}, ${alarms(counts.lines - counts.standIns + counts.hidden)}</button>`;
 }
 
 export const switchFolding = () => change({ fold: isFolded(route.value) ? "false" : "" });

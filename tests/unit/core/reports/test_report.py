@@ -49,7 +49,7 @@ def test_the_summary_compares_the_main_figures_with_the_previous_period():
         "Operations report: team net",
         "June 2026",
         "",
-        "Incidents: 3 (before: 1,200)",
+        "Problems: 3 (before: 1,200)",
         f"Median time to acknowledge: 1 min 30 s (before: {UNKNOWN})",
         f"Median time to recover: 1 h (before: {UNKNOWN})",
         "Never acknowledged: 1 of 3 (before: 0 of 1,200)",
@@ -64,7 +64,7 @@ def test_the_main_figures_are_marked_as_better_or_worse():
     june = report()
     june.trends = find_trends(june)
     assert june.trends == {"incidents": "better", "never_acknowledged": "worse"}
-    assert "Incidents: 3 (better, before: 1,200)" in document_of(june, None, ENGLISH).summary()
+    assert "Problems: 3 (better, before: 1,200)" in document_of(june, None, ENGLISH).summary()
 
 
 @pytest.mark.parametrize("coverage", [{"counted_until": JULY - DAY}, {"history_since": JUNE - DAY}])
