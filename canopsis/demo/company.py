@@ -142,7 +142,7 @@ def configuration(now: float) -> list[Document]:
         members, every = members_of(team), "1d" if team == "demo-web" else "1w"
         rota = {"members": members, "start": monday.isoformat(), "timezone": ZONE, "every": every}
         rota["announce"] = ["operations-chat"]
-        items.append({"kind": "rota", "id": team, "description": title} | rota)
+        items.append({"kind": "rota", "id": team, "name": title} | rota)
         roles = {"members": members, "rota": team, "manager": contact_id(_MANAGER)}
         items.append({"kind": "team", "id": team, "name": title} | roles)
     rights = ["*:read", "alarms:act", "on_call:*", "rotas:update"]

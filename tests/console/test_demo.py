@@ -150,6 +150,13 @@ def test_the_inventory_reports_and_incidents_show_names(visitor, site):
     expect(page.get_by_role("region", name="Timeline")).to_contain_text("Claire Dubois (demo-claire-phone)")
 
 
+def test_rotas_and_teams_are_shown_by_their_names(visitor):
+    for screen, selector in (("on-call", ".list"), ("teams", "tbody"), ("overview", ".unhandled-problems")):
+        visitor.open(f"screen={screen}")
+        expect(visitor.page.locator(selector)).to_contain_text("Network")
+        expect(visitor.page.locator(selector)).not_to_contain_text("demo-")
+
+
 def test_the_details_of_a_notification_name_its_recipient(visitor, site):
     notification = site.db.notifications.find_one({"receiver": "demo-claire-phone"})
     visitor.open(f"screen=notifications&item={notification['_id']}")

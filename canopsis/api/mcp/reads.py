@@ -124,7 +124,7 @@ def on_call(api: Operations, arguments: OnCallArguments) -> Document:
         people = {
             place: duty[place] and _pick(duty[place], "name", "inactive") for place in ("first", "second", "next")
         }
-        return _pick(duty, "rota", "description", "until") | people
+        return _pick(duty, "rota", "name", "description", "until") | people
 
     # People ask for a team, whose rota may have any name.
     teams = api.get_part("teams", "/teams", {"limit": MAX_LIMIT})

@@ -33,6 +33,7 @@ class Duty(msgspec.Struct):
     until: Annotated[float | None, Meta(description="When `first` changes.")]
     next: Annotated[Person | None, Meta(description="The first on call from `until` on.")]
     gap: Annotated[Shift | None, Meta(description="The running or the next time in which nobody is on call.")]
+    name: Annotated[str, Meta(description="The name of the rota; empty if it has none.")] = ""
 
 
 def duty_of(rota: Rota, now: float, names: Mapping[str, str], inactive: Collection[str] = ()) -> Duty:
@@ -52,4 +53,4 @@ def duty_of(rota: Rota, now: float, names: Mapping[str, str], inactive: Collecti
 
     first, second = person_at(current, 0), person_at(current, 1)
     until, next_person = (following.start, person_at(following, 0)) if following else (None, None)
-    return Duty(rota.id, rota.description, first, second, until, next_person, gap)
+    return Duty(rota.id, rota.description, first, second, until, next_person, gap, name=rota.name)

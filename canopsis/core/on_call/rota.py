@@ -62,6 +62,7 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 class Rota(ConfigObject, kw_only=True):
     """An on-call rotation of contacts. The member whose turn comes next is the second on call."""
 
+    name: Annotated[str, Meta(description="The name on screens; empty: the id.", max_length=255)] = ""
     members: Annotated[
         list[str], Meta(description="The ids of contacts, one per line, in the order of their turns.", max_length=100)
     ] = msgspec.field(default_factory=list)

@@ -39,7 +39,7 @@ export function handover(rows, folds, duties) {
   const shown = (/** @type {Row} */ row) => (folds ? { ...row, state: stateOf(row) } : row);
   let left = rows.filter((row) => !isHeld(row)).map(shown).sort((one, other) => (RANK[other.state] ?? 0) - (RANK[one.state] ?? 0) || one.created - other.created);
   const lines = [`${brief(now)}: ${t("{count} open alarm|{count} open alarms", { count: left.length })}`, location.href];
-  for (const { rota, first } of duties) lines.push(`${t("On call")}, ${rota}: ${first?.name ?? t("Nobody")}`);
+  for (const { rota, name, first } of duties) lines.push(`${t("On call")}, ${name || rota}: ${first?.name ?? t("Nobody")}`);
   const planned = rows.filter((row) => row.maintenance).length;
   if (planned) lines.push(t("In maintenance, and not listed: {count}", { count: number(planned) }));
   const actual = new Map(rows.map((row) => [row._id, row]));

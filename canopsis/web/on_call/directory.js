@@ -63,14 +63,18 @@ export function personName(id) {
 /** @param {string | null | undefined} id @returns {string} */
 export const teamName = (id) => (id ? getDirectory().teams.find((team) => team.id === id)?.name || id : "");
 
+/** @param {string} id @returns {string} */
+export const rotaName = (id) => getDirectory().rotas.find((rota) => rota.id === id)?.name || id;
+
 const PERSON_FIELD = /^(author|owner|assignee|\w+_by)$/;
 
 /**
- * Returns the name of the person or team that a field refers to, or else the field's value.
+ * Returns the name of the person, team or rota that a field refers to, or else the field's value.
  * @param {string} field @param {string} value
  */
 export function displayName(field, value) {
   if (field === "team") return teamName(value);
+  if (field === "rota") return rotaName(value);
   return PERSON_FIELD.test(field) ? personName(value) : value;
 }
 
@@ -130,7 +134,7 @@ export function addressInWords(address) {
   const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm|push):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
   if (kind === "contact") return contactName(id);
   if (kind === "push") return t("{name} by push", { name: contactName(id) });
-  if (kind === "rota") return roleInWords(id, suffix);
+  if (kind === "rota") return roleInWords(rotaName(id), suffix);
   if (kind === "team") return roleInWords(teamName(id), suffix);
   if (kind !== "alarm") return address;
   if (id === "team") return roleInWords(t("its team"), suffix);
@@ -148,7 +152,7 @@ export const nameOnCall = (person) => person && (person.inactive ? t("{name} (no
 
 /** @type {Record<string, {screen: string, text: (id: string) => string}>} */
 export const DEPENDENT_KINDS = {
-  rota: { screen: "on-call", text: (id) => t("rota {id}", { id }) },
+  rota: { screen: "on-call", text: (id) => t("rota {id}", { id: rotaName(id) }) },
   team: { screen: "teams", text: (id) => t("team {id}", { id: teamName(id) }) },
   contact: { screen: "contacts", text: (id) => t("contact {id}", { id: contactName(id) }) },
   "notification-rule": { screen: "notification-rules", text: (id) => t("notification rule {id}", { id }) },

@@ -6,7 +6,7 @@ import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { say } from "../ui/toast.js";
-import { PEOPLE } from "./directory.js";
+import { loadDirectory, PEOPLE, rotaName } from "./directory.js";
 import { HolidaysInput } from "./holidays.js";
 
 export const ROTAS = "/api/v1/rotas";
@@ -22,10 +22,10 @@ export const mayForAnyRota = (method, path) => may(operation(method, path)) && !
 
 /** Returns the fields of a rota's form. Overrides are not among them, so saving keeps them all. */
 function fields() {
-  const { id, description, members, start, timezone, every, hours, turns, holidays, announce } = operation("POST", ROTAS)?.body?.properties ?? {};
+  const { id, name, description, members, start, timezone, every, hours, turns, holidays, announce } = operation("POST", ROTAS)?.body?.properties ?? {};
   const turnLabels = new Map([["covered", t("Only turns within the hours")], ["all", t("All turns")]]);
   const people = { ...members, description: t("In the order of their turns."), "x-addresses": "turns" };
-  return { id, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels },
+  return { id, name, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels },
     holidays: { ...holidays, "x-with": "hours", "x-control": HolidaysInput }, announce: { ...announce, "x-addresses": "fixed" } };
 }
 
@@ -40,15 +40,16 @@ export async function editRota(id, done) {
   const { data, etag } = await get(placeOf(ROTA, id));
   const save = async (/** @type {Record<string, any>} */ given) => {
     await call("PUT", placeOf(ROTA, id), { body: given, headers: { "If-Match": etag } });
-    say({ text: t("{id} saved", { id }) });
+    loadDirectory();
+    say({ text: t("{id} saved", { id: given.name || id }) });
     done();
   };
   const { id: _, ...properties } = fields();
-  ask(`${t("Edit")}: ${id}`, { properties }, save, { value: { timezone: "UTC", ...data[0] }, button: t("Save") });
+  ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { value: { timezone: "UTC", ...data[0] }, button: t("Save") });
 }
 
 /** @param {string} id @param {() => void} done */
-export const deleteRota = (id, done) => confirm(t("Delete {id}?", { id }), () => call("DELETE", placeOf(ROTA, id)).then(done));
+export const deleteRota = (id, done) => confirm(t("Delete {id}?", { id: rotaName(id) }), () => call("DELETE", placeOf(ROTA, id)).then(done));
 
 /** Returns what all contacts are called, by id; none where they cannot all be offered. */
 async function choices() {
@@ -71,7 +72,7 @@ export async function addOverride(rota, span, done) {
     say({ text: t("{contact} stands in", added) });
     done();
   };
-  ask(`${t("Add an override")}: ${rota}`, { ...schema, properties: { ...schema.properties, contact } }, save, { value, button: t("Save") });
+  ask(`${t("Add an override")}: ${rotaName(rota)}`, { ...schema, properties: { ...schema.properties, contact } }, save, { value, button: t("Save") });
 }
 
 /** @param {string} rota @param {string} id @param {() => void} done */

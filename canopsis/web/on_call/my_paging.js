@@ -12,6 +12,7 @@ import { Devices } from "../push/devices.js";
 import { DEVICES } from "../push/subscription.js";
 import { Moment, State } from "../ui/format.js";
 import { Loading } from "../ui/placeholder.js";
+import { rotaName } from "./directory.js";
 import { ensurePushChannel, Ladder, OWN_CONTACT } from "./ladder.js";
 import { Absences, AwayButton, Reminders } from "./own_shifts.js";
 
@@ -102,7 +103,7 @@ function pageRow(page) {
 /** @param {{title: string, shifts: Shift[], empty: string, children?: any}} props */
 function Shifts({ title, shifts, empty, children }) {
   const row = (/** @type {Shift} */ shift) =>
-    html`<li><div><a href=${link({ screen: "on-call", item: shift.rota })} onClick=${follow}>${shift.rota}</a><p>${periodInWords(shift)}</p></div>
+    html`<li><div><a href=${link({ screen: "on-call", item: shift.rota })} onClick=${follow}>${rotaName(shift.rota)}</a><p>${periodInWords(shift)}</p></div>
       <small>${shift.place === 1 ? t("First on call") : t("Second on call")}</small></li>`;
   return html`<section class="card" aria-label=${title}><h2>${title}</h2>
     ${shifts.length ? html`<ul>${shifts.map(row)}</ul>` : html`<p class="empty">${empty}</p>`}${children}</section>`;

@@ -8,7 +8,7 @@ import { t } from "../base/text.js";
 import { inWords } from "../maintenance/days.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
-import { PEOPLE, personField } from "./directory.js";
+import { PEOPLE, personField, rotaName } from "./directory.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {{rota: string, place: number, start: number, stop: number, name: string}} Cover */
@@ -47,7 +47,7 @@ async function askForAbsence(done) {
 function coverInWords({ rota, place, start, stop, name }) {
   const who = place === 1 ? name : t("second: {name}", { name });
   return html`<li>${name ? html`<b>${who}</b>` : html`<b class="error">${t("No second on call: nobody else is available")}</b>`}
-    <p>${rota} · ${inWords({ start, stop })}</p></li>`;
+    <p>${rotaName(rota)} · ${inWords({ start, stop })}</p></li>`;
 }
 
 /** @param {{contact?: string, revision: unknown, done: () => void}} props it loads again whenever `revision` changes */

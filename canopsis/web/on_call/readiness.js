@@ -5,6 +5,7 @@ import { mayRead } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { inWords } from "../maintenance/days.js";
+import { rotaName } from "./directory.js";
 
 /** @typedef {{rota: string, reason: string, start: number, stop: number, name: string, rule: string, team: string, later_gaps: number}} Finding */
 
@@ -44,5 +45,5 @@ function findingInWords({ rota, reason, start, stop, name, rule, team, later_gap
       <p>${[team, inWords({ start, stop }), count && t("Later gaps: {count}", { count })].filter(Boolean).join(" · ")}</p></li>`;
   }
   return html`<li class=${reason === "gap" || reason === "no-channel" ? "critical" : ""}><b>${REASONS[reason](name)}</b>
-    <p><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${rota}</a> · ${inWords({ start, stop })}</p></li>`;
+    <p><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${rotaName(rota)}</a> · ${inWords({ start, stop })}</p></li>`;
 }

@@ -8,7 +8,7 @@ import { number, t } from "../base/text.js";
 import { dayNamed, dayOf, daysOf, format, inWords, moved, timesOn } from "../maintenance/days.js";
 import { complain } from "../ui/toast.js";
 import { colourOf } from "./bars.js";
-import { contactName, useDirectory } from "./directory.js";
+import { contactName, rotaName, useDirectory } from "./directory.js";
 import { Exchange } from "./exchange.js";
 import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, mayForAnyRota, removeOverride } from "./forms.js";
 
@@ -38,8 +38,8 @@ export function Rota({ id, turn, changed }) {
   }, [first?.name, turn]);
   const step = (/** @type {number} */ steps) => change({ day: moved("week", day, steps * WEEKS).name });
   const standIn = may(operation("POST", OVERRIDES)) ? (/** @type {Shift | null} */ span) => addOverride(id, span, changed).catch(complain) : null;
-  return html`<section class="rota" aria-label=${id}>
-    <div class="tools"><h2>${id}</h2>
+  return html`<section class="rota" aria-label=${rotaName(id)}>
+    <div class="tools"><h2>${rotaName(id)}</h2>
       <div class="switch"><button aria-label=${t("Earlier")} onClick=${() => step(-1)}>‹</button><button onClick=${() => change({ day: "" })}>${t("Today")}</button>
         <button aria-label=${t("Later")} onClick=${() => step(1)}>›</button></div>
       <span class="range" aria-live="polite">${format({ dateStyle: "medium" }).formatRange(first?.date, last?.date)}</span>

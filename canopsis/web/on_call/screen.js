@@ -18,7 +18,7 @@ import { Readiness } from "./readiness.js";
 import { Rota } from "./rota.js";
 
 /** @typedef {{id: string, name: string, inactive: boolean} | null} Person */
-/** @typedef {{rota: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
+/** @typedef {{rota: string, name: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
 
 const PAGE = 100;
 /** Only this many rotas get shift bars, because each needs its own request. */
@@ -80,10 +80,10 @@ export function OnCall({ screen }) {
 }
 
 /** @param {{duty: Duty, isChosen: boolean, revision: number | null}} props a row without a `revision` has no bars */
-function Row({ duty: { rota, description, first, second, next, until, gap }, isChosen, revision }) {
+function Row({ duty: { rota, name, description, first, second, next, until, gap }, isChosen, revision }) {
   const when = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
   return html`<tr class=${isChosen ? "chosen" : ""}>
-    <td><a href=${link({ ...route.value, item: rota })} aria-current=${isChosen} onClick=${follow}>${rota}</a> <small>${description}</small></td>
+    <td><a href=${link({ ...route.value, item: rota })} aria-current=${isChosen} onClick=${follow}>${name || rota}</a> <small>${description}</small></td>
     <td><b class=${first && !first.inactive ? "" : "error"}>${nameOnCall(first) ?? t("Nobody")}</b></td>
     <td data-label=${t("Second on call")}>${nameOnCall(second)}</td>
     <td data-label=${t("Next handover")}>${until && `${when.format(until * 1000)} → ${nameOnCall(next) ?? t("Nobody")}`}</td>

@@ -104,9 +104,9 @@ function UnnotifiedTile({ marked, missed, filter }) {
 }
 
 /** @param {Item} duty */
-const dutyRow = ({ rota, description, first, second, until }) =>
+const dutyRow = ({ rota, name, description, first, second, until }) =>
   html`<li><div><b class=${first && !first.inactive ? "" : "error"}>${nameOnCall(first) ?? t("Nobody")}</b><p>${second && t("second: {name}", { name: nameOnCall(second) })}</p></div>
-    <small><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${description || rota}</a>
+    <small><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${name || description || rota}</a>
       ${until && html`<span>${t("until {time}", { time: dayAndTime(until) })}</span>`}</small></li>`;
 
 /** @param {Item} window */
