@@ -67,7 +67,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     tree.add_argument(
         "--at", metavar="TIME", help="a past time, such as 03:00, monday 03:00, 2026-06-05 17:30, or 2h for 2 hours ago"
     )
-    tree.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    history = add("history", help="show the condition of a business service on each recent day")
+    history.add_argument("id", metavar="ID")
+    history.add_argument("--days", type=int, metavar="N", help="the number of days, up to 90 (default: 30)")
+    for verb in (tree, history):
+        verb.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
     what_if = add("what-if", help="show what the failure of a host would do")
     what_if.add_argument("host", metavar="HOST")
     importing = add("import", help="import Icinga business processes or Zabbix services")
@@ -80,7 +84,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     importing.add_argument("--ca-file", default="", metavar="FILE", help="the certificates to trust for Zabbix")
     importing.add_argument("--dry-run", action="store_true", help="list what would change, and save nothing")
     importing.add_argument("--yaml", action="store_true", help="print the services as a file to edit, and save nothing")
-    for verb, run in ((status, _status), (tree, _tree), (what_if, _what_if), (importing, _import)):
+    for verb, run in ((status, _status), (tree, _tree), (history, _history), (what_if, _what_if), (importing, _import)):
         verb.set_defaults(run=run)
         verb.add_argument("--json", action="store_true", help="print JSON")
     return rules.run_verb(parse.parse_args(argv))
@@ -164,6 +168,17 @@ def _member_lines(level: Found, indent: str) -> Iterator[str]:
         failing = level["failing"] - sum(bool(each["state"]) for each in level["members"])
         counted = f"and {unlisted} more" if level["members"] else f"{unlisted} members"
         yield f"{indent}{counted}, {failing or 'none'} of them failing"
+
+
+def _history(api: Api, args: argparse.Namespace) -> int:
+    query = {"days": args.days, "timezone": times.zone_named(args.zone).key}
+    days = api.data("GET", f"{_PATH}/{quote(args.id, safe='')}/history", query=query)
+    if args.json:
+        show_json(days)
+    else:
+        rows = [(day["day"], day["condition"].replace("_", " "), text_of(day["outage_seconds"])) for day in days]
+        print_line(table(("DAY", "CONDITION", "DOWN"), rows))
+    return DONE
 
 
 def _what_if(api: Api, args: argparse.Namespace) -> int:

@@ -133,6 +133,30 @@ def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visit
     expect(members).to_contain_text("2 of 2 members OK")
 
 
+def test_the_list_nests_members_and_its_history_leads_to_the_tree_of_an_outage(visitor, canopsis):
+    page = visitor.page
+    visitor.open("screen=business-services")
+    expect(page.get_by_role("listitem", level=2).get_by_role("heading")).to_have_text(["Web servers"])
+    expect(tile(visitor, "Shop").locator(".day-bars i")).to_have_count(30)
+    expect(tile(visitor, "Shop")).to_contain_text("measured since")
+    tile(visitor, "Shop").click()
+    page.get_by_role("region", name="Last 30 days").get_by_role("link").last.click()
+    expect(page.get_by_role("region", name="Members")).to_contain_text(re.compile("As it was on.*web2/http", re.DOTALL))
+    code, printed = canopsis("business-services", "history", "shop", "--days", "7")
+    assert (code, len(printed.splitlines()[1:]), " outage " in printed) == (0, 7, True), printed
+
+
+def test_the_tree_lists_shared_members_and_cycles_once_and_the_most_urgent_branch_first(visitor):
+    members = {"db": [], "mail": [], "shop": ["db"], "wiki": ["db"], "ping": ["pong"], "pong": ["ping"]}
+    services = [{"id": name, "members": [{"business_service": child} for child in members[name]]} for name in members]
+    script = """async services => {
+      const files = new URL(document.documentElement.dataset.files, location);
+      const { arrangeAsTree } = await import(`${files}/business_services/nesting.js`);
+      return arrangeAsTree(services).map(({ service, depth }) => "-".repeat(depth) + service.id);
+    }"""
+    assert visitor.page.evaluate(script, services) == ["shop", "-db", "mail", "wiki", "ping", "-pong"]
+
+
 def test_saving_the_form_keeps_every_field_and_a_cycle_is_explained(visitor, site):
     members = [
         {"entity": "db1", "weight": 3, "states": {"warning": "ok"}, "when_missing": "ok"},

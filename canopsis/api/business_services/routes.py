@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
-from canopsis.api.business_services import sla, tree
+from canopsis.api.business_services import history, sla, tree
 from canopsis.api.business_services.definitions import BUSINESS_SERVICES, SERVICE
 from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
@@ -46,6 +46,15 @@ resource.get(
     answers=_MISSING,
     **_ON_ONE,
 )(tree.tree)
+
+resource.get(
+    f"{_ONE}/history",
+    "List the condition of a business service on each recent day, the oldest first.",
+    query=history.DailyHistoryQuery,
+    answer=history.BusinessServiceDay,
+    answers=_MISSING,
+    **_ON_ONE,
+)(history.list_days)
 
 resource.post(
     f"{BUSINESS_SERVICES.path}/preview",

@@ -38,6 +38,7 @@ SCHEMA_NAMES = {
     "Availability": "GET /api/v1/availability",
     "Bulk": "POST /api/v1/alarms/actions body",
     "BusinessService": "POST /api/v1/business-services body",
+    "BusinessServiceDay": "GET /api/v1/business-services/{rule_id}/history",
     "BusinessServiceHealth": "BusinessServiceWithState.health",
     "BusinessServiceMember": "BusinessService.members",
     "BusinessServiceThere": "PUT /api/v1/business-services/{rule_id} body",

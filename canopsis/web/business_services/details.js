@@ -12,8 +12,9 @@ import { mayPlan, plan } from "../maintenance/form.js";
 import { confirm } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
 import { askForChange } from "./editor.js";
-import { availabilityInWords, Budget } from "./figures.js";
+import { availabilityInWords, Budget, measuredPeriod } from "./figures.js";
 import { BUSINESS_SERVICES, pathOf, percent, SLA } from "./health.js";
+import { History } from "./history.js";
 import { Members, Summary, useLevel } from "./tree.js";
 
 /** @typedef {Record<string, any>} Service */
@@ -36,7 +37,8 @@ export function Details({ id, at, changed }) {
       page &&
       html`<${Buttons} service=${service} etag=${page.etag} changed=${changed} />
       <${Tree} key=${at} service=${service} at=${at} />
-      <${Moment} at=${at} />
+      <${Moment} key=${`moment ${at}`} at=${at} />
+      <${History} id=${id} />
       <${ThisMonth} id=${id} />
       <p class="ways"><a href=${link({ business_service: id })} onClick=${follow}>${t("Alarms of its members")}</a>
         <a href=${link({ entity_id: `resource:business-services/${id}`, show: "all" })} onClick=${follow}>${t("Its own alarms")}</a></p>`
@@ -91,8 +93,8 @@ function Moment({ at }) {
 function ThisMonth({ id }) {
   const figures = usePage(SLA, { business_service: id }, SLA_REFRESH_MS).page?.data[0];
   if (!figures) return "";
-  return html`<h3>${t("This month")}</h3>
-    <p><a href=${link({ screen: "sla", item: id })} onClick=${follow}><b>${availabilityInWords(figures)}</b></a>
+  return html`<h3>${t("SLA")}</h3>
+    <p><a href=${link({ screen: "sla", item: id })} onClick=${follow}><b>${availabilityInWords(figures)}</b></a> ${measuredPeriod(figures)}
       ${figures.target !== null && html` <small>${t("target {target}", { target: percent(figures.target) })}</small>`}</p>
     <${Budget} figures=${figures} />`;
 }

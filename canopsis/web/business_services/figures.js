@@ -1,6 +1,7 @@
 /** The parts of an SLA report that several screens show. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
+import { format } from "../maintenance/days.js";
 import { lasted } from "../ui/format.js";
 import { percent } from "./health.js";
 
@@ -28,6 +29,17 @@ export function availabilityInWords({ availability, seconds }) {
   if (availability !== null || seconds.no_data) return percent(availability);
   if (seconds.excused) return t("Excused");
   return seconds.outside_hours ? t("Outside service hours") : percent(null);
+}
+
+/**
+ * Returns the time that this month's figures cover. It is shorter for a new business service.
+ * @param {Figures} figures
+ */
+export function measuredPeriod({ start, period_start: periodStart }) {
+  if (start <= periodStart) return t("this month");
+  return t("measured since {time}", {
+    time: format({ day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" }).format(start * 1000),
+  });
 }
 
 /** @param {Figures} figures */

@@ -1,4 +1,4 @@
-/** The weather view: a tile for each business service, those with a problem first. */
+/** The business services as a tree with their recent history, those with a problem first. */
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
@@ -13,9 +13,11 @@ import { Search } from "../ui/search.js";
 import { complain } from "../ui/toast.js";
 import { Details, mayEdit } from "./details.js";
 import { askForNew } from "./editor.js";
-import { availabilityInWords, resultInWords } from "./figures.js";
+import { availabilityInWords, measuredPeriod, resultInWords } from "./figures.js";
 import { BUSINESS_SERVICES, causesInWords, HealthMarks, HealthState, membersOk, REFRESH_MS, SLA, toneOf, whyNoData } from "./health.js";
+import { HistoryLegend, RowHistory } from "./history.js";
 import { askForImport } from "./import.js";
+import { arrangeAsTree } from "./nesting.js";
 import { askWhatIf } from "./what_if.js";
 
 /** @typedef {Record<string, any>} Service */
@@ -64,10 +66,14 @@ function Weather({ filter }) {
   const services = [...byId.values()].sort((one, other) => urgency(other) - urgency(one));
   const hidden = pages.reduce((count, page) => count + (page ? page.total - page.data.length : 0), 0);
   const more = limit < MAX_TILES ? html`<button class="more" onClick=${() => setLimit(MAX_TILES)}>${t("Show more")}</button>` : "";
+  const rows = arrangeAsTree(services).map(
+    ({ service, depth }) => html`<li key=${service.id} aria-level=${depth + 1} style=${{ "--depth": String(depth) }}>
+      <${Tile} service=${service} figures=${figures.get(service.id)} /></li>`,
+  );
   return html`<section class="list" tabindex="0" aria-label=${t("Business services")}>
     ${error && html`<p class="stale" role="alert">${t("These figures are out of date.")} ${error}</p>`}
     ${!error && !services.length && !(failing.page && others.page) && html`<${Loading} />`}
-    <div class="tiles">${services.map((each) => html`<${Tile} key=${each.id} service=${each} figures=${figures.get(each.id)} />`)}</div>
+    ${rows.length > 0 && html`<${HistoryLegend} /><ul class="service-tree">${rows}</ul>`}
     ${hidden > 0 && html`<p class="fine">${t("{count} more", { count: hidden })} ${more}</p>`}
     ${
       failing.page &&
@@ -91,12 +97,13 @@ function Tile({ service: { id, name, health, since }, figures }) {
   const why = !health ? t("Not evaluated yet.") : causesInWords(health.members) || (health.no_data ? whyNoData(health) : membersOk(health));
   const month =
     figures &&
-    `${availabilityInWords(figures)} ${t("this month")}${figures.met === false || figures.at_risk ? ` · ${resultInWords(figures)}` : ""}`;
+    `${availabilityInWords(figures)} ${measuredPeriod(figures)}${figures.met === false || figures.at_risk ? ` · ${resultInWords(figures)}` : ""}`;
   return html`<a class="tile ${toneOf(health)}" href=${link({ ...route.value, item: id, at: "" })} onClick=${follow}
       aria-current=${route.value.item === id ? "true" : undefined}>
     <h2>${name || id}</h2>
     <p><${HealthState} health=${health} /> ${health?.state > 0 && html`<small>${lasted(Date.now() / 1000 - since)}</small>`} <${HealthMarks} health=${health} /></p>
     <small title=${why}>${why}</small>
+    <${RowHistory} key=${health?.state} id=${id} />
     <small class=${figures?.met === false ? "error" : ""}>${month}</small>
   </a>`;
 }

@@ -71,6 +71,7 @@ def test_a_scoped_user_has_read_only_access_to_the_business_services_in_their_sc
     for path in (
         "/business-services/shop",
         "/business-services/shop/tree",
+        "/business-services/shop/history",
         "/business-services/shop/sla",
         "/what-if?host=db1",
     ):
