@@ -72,6 +72,12 @@ class ServiceRow:
     def availability(self) -> float | None:
         return as_percent(sum((each.totals for each in self.days), Totals()).availability)
 
+    @property
+    def measured_since(self) -> date | None:
+        """The first day with measurements, or None if they reach back to the first bar."""
+        measured_days = [day.day for day in self.days if day.totals.coverage]
+        return measured_days[0] if measured_days and measured_days[0] != self.days[0].day else None
+
 
 @dataclass(frozen=True, slots=True)
 class ServiceGroup:

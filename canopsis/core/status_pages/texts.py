@@ -38,6 +38,7 @@ ENGLISH = {
     "key": "Key to the bars",
     "first_day_narrow": "30 days ago",
     "available_narrow": "{percent} % over 90 days",
+    "available_since": "{percent} % since {day}",
     "more": "{count} more",
     "affects": "Affected services: {names}",
     "resolved_after": "Resolved after {duration}",

@@ -41,6 +41,13 @@ def test_a_status_page_is_unavailable_until_access_is_enabled(shop):
     assert "<h1>Acme &lt;status&gt;</h1>" in response.text
 
 
+def test_a_new_service_shows_since_when_it_is_measured(shop):
+    publish(shop, access="public")
+    text = read(shop).text
+    assert re.search(r"100 % since \d+ \w+ \d{4}", text)
+    assert "over 90 days" not in text
+
+
 def test_a_private_page_needs_a_login(shop):
     publish(shop, access="private")
     assert [read(shop, path).status_code for path in ("/status-page/acme", "/status-page/acme/feed")] == [401, 401]
