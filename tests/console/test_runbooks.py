@@ -131,6 +131,22 @@ def test_a_job_is_requested_approved_on_a_phone_watched_and_cancelled(browser, s
     expect(section.get_by_label("Step 1")).not_to_be_checked()
 
 
+@pytest.mark.parametrize(
+    ("output", "expected"),
+    [
+        ('{"id": 12345678901234567890, "hosts": ["a", "b"]}', "id: 12345678901234567890\nhosts:\n  - a\n  - b"),
+        ('FAILED! => {"rc": 1, "stderr": "no\\nspace"}\nend', "FAILED!\n  rc: 1\n  stderr:\n    no\n    space\nend"),
+        ('{"cut": "in the mid', '{"cut": "in the mid'),
+    ],
+)
+def test_json_in_the_output_of_a_job_is_shown_as_lines(visitor, output, expected):
+    script = """async output => {
+      const files = new URL(document.documentElement.dataset.files, location);
+      return (await import(`${files}/runbooks/output.js`)).formatOutput(output);
+    }"""
+    assert visitor.page.evaluate(script, output) == expected
+
+
 def test_a_runbook_from_the_form_is_automatic_only_if_asked_and_armed_only_by_its_button(site, visitor, canopsis):
     site.api.data("PATCH", "/api/v1/jobs/restart-nginx", b'{"approval": false}')
     dialog, row = visitor.page.get_by_role("dialog"), visitor.page.get_by_role("row").filter(has_text="disk-full")

@@ -1,12 +1,13 @@
 /** The steps of a run, with the buttons to tick, start, approve and cancel them, and the output of its jobs. */
 import { post } from "../base/api.js";
 import { operation } from "../base/document.js";
-import { html, useLayoutEffect, useRef } from "../base/html.js";
+import { html } from "../base/html.js";
 import { may, me } from "../base/me.js";
 import { brief, t } from "../base/text.js";
 import { personName } from "../on_call/directory.js";
 import { confirm } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
+import { Output } from "./output.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {(action: string) => Promise<unknown>} Act posts an action on a run, such as `steps/2/start` */
@@ -14,8 +15,6 @@ import { complain } from "../ui/toast.js";
 export const RUNS = "/api/v1/runs";
 export const LIVE_INTERVAL_MS = 1000;
 export const IDLE_INTERVAL_MS = 5000;
-
-const ANSIBLE_PADDING = / \*{10,}\r?$/gm;
 
 /** @type {Record<string, {label: string, tone?: string}>} */
 const STATES = {
@@ -89,21 +88,5 @@ function JobStep({ step, host, canStart, act }) {
     ${canApprove && html`<p><button class="main" onClick=${() => act("approve").catch(complain)}>${t("Approve")}</button></p>`}
     ${needsApproval && !canApprove && html`<p>${t("Ask another operator to approve it within 30 minutes.")}</p>`}
     ${/^https?:/.test(step.url) && html`<p><a href=${step.url} target="_blank" rel="noopener noreferrer">${step.url}</a></p>`}
-    ${step.output && html`<${Output} text=${step.output} />`}`;
-}
-
-/**
- * Follows the end of the output, unless the reader has scrolled up.
- * @param {{text: string}} props
- */
-function Output({ text }) {
-  const box = useRef(/** @type {any} */ (null));
-  const isAtEnd = useRef(true);
-  useLayoutEffect(() => {
-    if (isAtEnd.current) box.current.scrollTop = box.current.scrollHeight;
-  }, [text]);
-  const notePosition = () => {
-    isAtEnd.current = box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 20;
-  };
-  return html`<pre class="job-output" tabindex="0" ref=${box} onScroll=${notePosition}>${text.replace(ANSIBLE_PADDING, "")}</pre>`;
+    ${step.output && html`<${Output} job=${job} text=${step.output} />`}`;
 }
