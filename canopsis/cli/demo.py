@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 
 from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
-from canopsis.client.apiclient import Api
-from canopsis.demo.installation import install, remove
+from canopsis.demo.client import RetryingApi
+from canopsis.demo.installation import install, remove, remove_on_failure
 from canopsis.demo.scenes import SCENE_COUNT, Scene, play_scenes
 from canopsis.ops.config_files import files, settings
 from canopsis.store.mongo import client
@@ -31,13 +32,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = parse.parse_args(argv)
     prefix = own_prefix()
     client_settings = files.client(prefix)
-    api = Api(client_settings)
+    api = RetryingApi(client_settings)
     with client.opened(settings.storage(prefix, "engines")) as db:
         if args.remove:
             print_line("the demo is removed" if remove(api, db, print_line) else "this site has no demo")
             return DONE
         install(api, db, print_line, mix=args.mix)
-        _narrate(play_scenes(api, db, _WAVE_SECONDS), client_settings.urls[0].rstrip("/"), step=args.step)
+        # On a tour, a scene can fail because of what the user tried out. They keep their demo.
+        with nullcontext() if args.step else remove_on_failure(api, db, print_line):
+            _narrate(play_scenes(api, db, _WAVE_SECONDS), client_settings.urls[0].rstrip("/"), step=args.step)
     print_line("\nsee the console, or run: canopsis overview; to delete the demo: canopsis demo --remove")
     return DONE
 

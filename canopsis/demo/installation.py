@@ -8,7 +8,8 @@ from __future__ import annotations
 import io
 import json
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from http import HTTPStatus
 from itertools import chain
 from urllib.parse import quote
@@ -26,7 +27,7 @@ from canopsis.core.schedules.schedule import Period
 from canopsis.demo import business_services, company, recent_changes, reports, runbooks, status_page, story
 from canopsis.demo.company import Document
 from canopsis.demo.leftovers import find_leftovers
-from canopsis.errors import SiteError
+from canopsis.errors import CanopsisError, SiteError
 from canopsis.ops import wait
 from canopsis.store import demo, entities, rules, setup, status_pages, suggestions
 from canopsis.store.alarms import open_alarms
@@ -40,7 +41,7 @@ from canopsis.store.runbooks import runs
 _SLA_HISTORY_SECONDS = 63 * story.DAY
 """Longer than the history of alarms, so that last month has an SLA figure on any day."""
 
-ENGINE_TIMEOUT = 120.0
+ENGINE_TIMEOUT = 300.0
 _QUIET_SECONDS = 3.0
 """Removal is complete when the engines have written nothing about the demo for this long."""
 
@@ -49,15 +50,41 @@ Report = Callable[[str], None]
 
 def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
     """Add the demo company and its history. Raises SiteError if that would touch real data or notify anybody."""
+    earlier = demo.read_record(db)
+    if earlier is not None and not earlier.is_complete:
+        report("removing the incomplete demo of an earlier run")
+        remove(api, db, report)
     now = time.time()
     items, later_items = company.configuration(now), business_services.configuration()
     items += runbooks.configuration()
     names = [(item["kind"], item["id"]) for item in (*items, *later_items)]
-    record = DemoRecord(now, names, [*company.entity_ids(), *business_services.entity_ids()])
+    record = DemoRecord(now, names, [*company.entity_ids(), *business_services.entity_ids()], is_complete=False)
     _check_site(db, record, mix=mix)
     # Record it first, so that an interrupted run can be removed.
     demo.remember(db, record)
+    with remove_on_failure(api, db, report):
+        _add_company(api, db, report, record=record, items=items, later_items=later_items)
+    demo.remember(db, structs.replace(record, is_complete=True))
 
+
+@contextmanager
+def remove_on_failure(api: Api, db: Store, report: Report) -> Iterator[None]:
+    """Remove the demo if the block raises a CanopsisError, and then raise that error."""
+    try:
+        yield
+    except CanopsisError:
+        report("the demo has failed; removing what it added")
+        try:
+            remove(api, db, report)
+        except CanopsisError as error:
+            report(f"a part of it remains ({error}); run canopsis demo again, or canopsis demo --remove")
+        raise
+
+
+def _add_company(
+    api: Api, db: Store, report: Report, *, record: DemoRecord, items: list[Document], later_items: list[Document]
+) -> None:
+    now = record.since
     hosts = [{"component": host.name} | host.facts for host in company.HOSTS.values()]
     list(entity_imports.reports(api, io.BytesIO(json.dumps(hosts).encode()), {"origin": company.TAG}))
     api.data("POST", f"{PREFIX}/config/apply", json.dumps({"items": items}).encode())
@@ -139,6 +166,7 @@ def remove(api: Api, db: Store, report: Report = print) -> bool:
         return False
     leftovers = find_leftovers(db, record)
     record.items += leftovers.accepted
+    record.is_complete = False
     demo.remember(db, record)
     for suggestion_id in leftovers.rejected:
         suggestions.restore(db, suggestion_id)

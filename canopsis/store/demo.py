@@ -54,11 +54,13 @@ class DemoRecord(msgspec.Struct):
         since: The Unix time when it was added.
         items: The kind and id of each configuration item, in the order of their creation.
         entity_ids: Its hosts, services and sources.
+        is_complete: False while it is being installed or removed.
     """
 
     since: float
     items: list[tuple[str, str]]
     entity_ids: list[str]
+    is_complete: bool = True
 
     def ids_of(self, kind: str) -> list[str]:
         return [name for each, name in self.items if each == kind]
