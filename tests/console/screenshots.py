@@ -130,6 +130,8 @@ def main() -> str | None:
         with visiting(browser, site, storage_state=session) as visitor:
             for name, path in pictures_of_the_manual(site).items():
                 take(visitor, name, path, IMAGES)
+        with visiting(browser, site, storage_state=session, **PHONE) as visitor:
+            take(visitor, "console-phone", "/console?screen=overview", IMAGES)
         problems = []
         for variant, options in VARIANTS.items() if arguments.all else ():
             with visiting(browser, site, storage_state=session, strict=False, **options) as visitor:

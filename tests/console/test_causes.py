@@ -140,6 +140,7 @@ def test_a_cause_row_shows_the_worst_state_of_its_group_in_french_on_a_phone(bro
     await_lines(site, name, 1)
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
         visitor.open(f"search={name}")
+        visitor.page.get_by_role("button", name="Filtres").tap()
         expect(button(visitor, "1 problème, 2 alarmes")).to_be_visible()
         expect(visitor.page.locator(".row")).to_have_class([re.compile("critical")])
         button(visitor, "2 alarmes").tap()

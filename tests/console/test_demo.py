@@ -178,7 +178,7 @@ def test_engine_states_and_pages_by_hand_are_labelled_in_french(browser, site, v
 
 def test_a_phone_reaches_the_incidents_from_the_alarms_and_shows_all_their_columns(browser, site, visitor):
     with visiting(browser, site, storage_state=visitor.page.context.storage_state(), **PHONE) as phone:
-        phone.open()
+        phone.open("screen=alarms")
         phone.await_screen()
         phone.page.get_by_role("combobox", name="Screen").select_option("incidents")
         expect(phone.page.locator("td[data-column=duration]")).to_be_in_viewport(ratio=0.99)
@@ -262,7 +262,7 @@ def test_a_team_sees_a_storm_as_one_line_although_its_cause_belongs_to_another_t
     expect(drawer.locator(".verdict")).to_contain_text("The page about its cause sw-lyo-1 was delivered")
 
 
-def test_on_a_phone_the_menus_scroll_away_and_a_button_replaces_ctrl_k(browser, site, visitor):
+def test_on_a_phone_the_header_scrolls_away_and_a_button_replaces_ctrl_k(browser, site, visitor):
     session = visitor.page.context.storage_state()
     with visiting(browser, site, storage_state=session, locale="fr-FR", color_scheme="dark", **PHONE) as phone:
         page = phone.page
@@ -541,8 +541,11 @@ def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(br
         phone.page.locator("input").first.fill("some-admin")
         phone.page.locator("[type=password]").fill(PASSWORD)
         phone.press("Enter")
-        links = phone.page.get_by_role("navigation").first.get_by_role("link")
-        expect(links).to_have_count(8)
+        expect(phone.page.locator(".problem").first).to_be_visible()
+        links = phone.page.get_by_role("navigation").get_by_role("link")
+        expect(links).to_have_text(["Alertes reçues", "Vue d\N{RIGHT SINGLE QUOTATION MARK}ensemble", "Alarmes", "Astreinte"])
+        phone.page.get_by_text("Menu", exact=True).tap()
+        expect(links).to_have_count(10)
         for link in links.all():
             expect(link).to_be_in_viewport(ratio=0.99)
         links.get_by_text("Astreinte").tap()

@@ -24,6 +24,16 @@ def test_every_screen_passes_the_accessibility_check(visitor, name, request):
     assert visitor.accessibility_violations(themes) == []
 
 
+def test_everyday_screens_come_first_and_the_others_share_one_tab(visitor):
+    tabs = visitor.page.get_by_role("navigation", name="Screens of this section")
+    visitor.open("screen=on-call")
+    expect(tabs.get_by_role("link")).to_have_text(["Rotas", "My paging", "Sent notifications", "Configure"])
+    tabs.get_by_role("link", name="Configure").click()
+    tabs.get_by_role("link", name="Receivers").click()
+    expect(tabs.locator("[aria-current]")).to_have_text(["Configure", "Receivers"])
+    assert visitor.page.url.endswith("?screen=receivers")
+
+
 def test_alarm_details_pass_the_accessibility_check(visitor):
     visitor.open("search=connections")
     visitor.row("connections").click()

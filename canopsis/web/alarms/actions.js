@@ -111,11 +111,13 @@ export async function act(action, rows, asks = false) {
 
 /**
  * Acts on an alarm and on those grouped under it, without a dialog.
- * @param {Action} action @param {{alarm_id: string, name: string}} problem
+ * @param {Action} action @param {{alarm_id: string}} problem
  */
-export function actOnProblem(action, { alarm_id: id, name }) {
-  const row = /** @type {Row} */ ({ _id: id, component: name });
-  return start(action, [row], { alarm_ids: [id], parameters: {}, with_followers: true });
+export async function actOnProblem(action, { alarm_id: id }) {
+  // The cause may be outside the user's scope, while some of its followers are inside.
+  const cause = await getOne(`/api/v1/alarms/${encodeURIComponent(id)}`).catch((error) => (isMissing(error) ? null : Promise.reject(error)));
+  const selection = cause ? { alarm_ids: [id] } : { filter: { cause: id, unhandled: true } };
+  await start(action, cause ? [cause] : [], { ...selection, parameters: {}, with_followers: true });
 }
 
 /**
