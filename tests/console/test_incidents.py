@@ -150,9 +150,17 @@ def test_resolving_warns_of_the_status_page_and_the_last_mail_has_nothing_privat
     expect(dialog).to_contain_text("Acme status will still show it as ongoing")
     dialog.get_by_role("button", name="Resolve").tap()
     expect(page.locator(".incident header")).to_contain_text("resolved")
+    warning = page.get_by_role("main").get_by_role("status")
+    expect(warning).to_have_text("Acme status will still show it as ongoing, until you publish a last update.")
+    public_url = phone.site.url.replace("/console", "/status-page/customers")
+    eventually(lambda: "card current outage" in page.request.get(public_url).text())
+
     page.get_by_role("button", name="Publish an update").tap()
     dialog.get_by_label("Message").fill("All is well.")
     dialog.get_by_role("button", name="Publish").tap()
+    expect(dialog).to_have_count(0)
+    expect(warning).to_have_count(0)
+    eventually(lambda: "card current" not in page.request.get(public_url).text())
 
     mail = await_mail(inbox, SUBSCRIBER, "All is well.")
     texts = [part.get_content() for part in mail.walk() if part.get_content_maintype() == "text"]

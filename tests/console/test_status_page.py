@@ -148,6 +148,25 @@ def test_a_bar_shows_what_happened_on_its_day(browser, site, action, device):
         assert reader.accessibility_violations(["light"]) == []
 
 
+def test_removing_a_service_from_an_update_shows_only_that_one_as_operational(browser, site, canopsis):
+    services = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
+    save(site, "status-pages/partners", title="Partners", access="public", services=services)
+    states = ("--service", "shop=outage", "--service", "wiki=degraded")
+    assert canopsis("status-pages", "publish", "partners", "--title", "Errors", *states, "We know.")[0] == 0
+    with visiting(browser, site) as admin:
+        dialog = admin.page.get_by_role("dialog")
+        admin.log_in(query="screen=status-pages&item=partners")
+        press(admin, "Add an update")
+        expect(dialog).to_contain_text("No mail is sent.")
+        dialog.get_by_role("button", name="Remove").first.click()
+        dialog.get_by_label("Message").fill("The store works again.")
+        press(admin, "Publish")
+        expect(dialog).to_have_count(0)
+
+        eventually(lambda: "The store works again." in admin.page.goto(address_of(site, "partners")).text())
+        expect(admin.page.locator(".services p.line")).to_have_text(["Store Operational", "Help Degraded"])
+
+
 def test_a_listed_site_shows_the_page_in_a_frame(browser, site):
     class Portal(BaseHTTPRequestHandler):
         def do_GET(self):
