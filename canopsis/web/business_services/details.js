@@ -29,19 +29,20 @@ export const mayEdit = () => may(operation("POST", `${BUSINESS_SERVICES}/preview
 export function Details({ id, at, changed }) {
   const { page, error } = usePage(pathOf(id), {}, 0, ONE);
   const service = page?.data[0];
-  return html`<aside class="drawer business-service" aria-label=${t("Details")}>
+  // The key scrolls the panel back to the tree when a day of the history is chosen.
+  return html`<aside key=${at} class="drawer business-service" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "", at: "" })}>✕</button>
     <header><h2>${service?.name || id}${service?.description && html`<span>${service.description}</span>`}</h2></header>
     ${error && html`<p class="error" role="alert">${error}</p>`}
     ${
       page &&
       html`<${Buttons} service=${service} etag=${page.etag} changed=${changed} />
-      <${Tree} key=${at} service=${service} at=${at} />
-      <${Moment} key=${`moment ${at}`} at=${at} />
-      <${History} id=${id} />
+      <${Tree} service=${service} at=${at} />
+      <${Moment} at=${at} />
       <${ThisMonth} id=${id} />
       <p class="ways"><a href=${link({ business_service: id })} onClick=${follow}>${t("Alarms of its members")}</a>
-        <a href=${link({ entity_id: `resource:business-services/${id}`, show: "all" })} onClick=${follow}>${t("Its own alarms")}</a></p>`
+        <a href=${link({ entity_id: `resource:business-services/${id}`, show: "all" })} onClick=${follow}>${t("Its own alarms")}</a></p>
+      <${History} id=${id} />`
     }
   </aside>`;
 }
