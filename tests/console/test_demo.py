@@ -543,9 +543,7 @@ def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(br
         phone.press("Enter")
         expect(phone.page.locator(".problem").first).to_be_visible()
         links = phone.page.get_by_role("navigation").get_by_role("link")
-        expect(links).to_have_text(
-            ["Alertes reçues", "Vue d\N{RIGHT SINGLE QUOTATION MARK}ensemble", "Alarmes", "Astreinte"]
-        )
+        expect(links).to_have_text(["Alertes reçues", "Synthèse", "Alarmes", "Astreinte"])
         phone.page.get_by_text("Menu", exact=True).tap()
         expect(links).to_have_count(10)
         for link in links.all():
