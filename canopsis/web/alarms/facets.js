@@ -102,6 +102,6 @@ function Facet({ name, counts, labels, filter, change }) {
 /** @param {string} name @param {string} value */
 function labelOf(name, value) {
   if (name === "state") return html`<${State} state=${Number(value)} />`;
-  const mark = MARKS.get(name);
-  return mark ? t(mark[value === "true" ? 0 : 1].label) : displayName(name, value);
+  const mark = MARKS.get(name)?.[value === "true" ? 0 : 1];
+  return mark ? t(mark.label) : displayName(name, value);
 }
