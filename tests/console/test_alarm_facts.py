@@ -153,7 +153,7 @@ def test_muted_alarms_are_left_out_of_the_counters_the_handover_and_the_wall_boa
     expect(page.locator(".summary b")).to_have_text(["5", "0", "0", "1"])
     expect(page.locator(".row")).to_have_count(5)
     admin.open(f"tag={day}")
-    page.get_by_role("button", name="in maintenance").click()
+    page.locator(".summary").get_by_role("button", name="in maintenance").click()
     expect(page.locator(".row b")).to_have_text([f"{day}-3"])
 
 
