@@ -37,9 +37,8 @@ export function availabilityInWords({ availability, seconds }) {
  */
 export function measuredPeriod({ start, period_start: periodStart }) {
   if (start <= periodStart) return t("this month");
-  return t("measured since {time}", {
-    time: format({ day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" }).format(start * 1000),
-  });
+  const time = format({ day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" }).format(start * 1000);
+  return t("measured since {time}", { time });
 }
 
 /** @param {Figures} figures */
