@@ -12,8 +12,9 @@ import { mayPlan, plan } from "../maintenance/form.js";
 import { confirm } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
 import { askForChange } from "./editor.js";
-import { availabilityInWords, Budget } from "./figures.js";
+import { availabilityInWords, Budget, measuredPeriod } from "./figures.js";
 import { BUSINESS_SERVICES, pathOf, percent, SLA } from "./health.js";
+import { History } from "./history.js";
 import { Members, Summary, useLevel } from "./tree.js";
 
 /** @typedef {Record<string, any>} Service */
@@ -28,18 +29,20 @@ export const mayEdit = () => may(operation("POST", `${BUSINESS_SERVICES}/preview
 export function Details({ id, at, changed }) {
   const { page, error } = usePage(pathOf(id), {}, 0, ONE);
   const service = page?.data[0];
-  return html`<aside class="drawer business-service" aria-label=${t("Details")}>
+  // The key scrolls the panel back to the tree when a day of the history is chosen.
+  return html`<aside key=${at} class="drawer business-service" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "", at: "" })}>✕</button>
     <header><h2>${service?.name || id}${service?.description && html`<span>${service.description}</span>`}</h2></header>
     ${error && html`<p class="error" role="alert">${error}</p>`}
     ${
       page &&
       html`<${Buttons} service=${service} etag=${page.etag} changed=${changed} />
-      <${Tree} key=${at} service=${service} at=${at} />
+      <${Tree} service=${service} at=${at} />
       <${Moment} at=${at} />
       <${ThisMonth} id=${id} />
       <p class="ways"><a href=${link({ business_service: id })} onClick=${follow}>${t("Alarms of its members")}</a>
-        <a href=${link({ entity_id: `resource:business-services/${id}`, show: "all" })} onClick=${follow}>${t("Its own alarms")}</a></p>`
+        <a href=${link({ entity_id: `resource:business-services/${id}`, show: "all" })} onClick=${follow}>${t("Its own alarms")}</a></p>
+      <${History} id=${id} />`
     }
   </aside>`;
 }
@@ -91,8 +94,8 @@ function Moment({ at }) {
 function ThisMonth({ id }) {
   const figures = usePage(SLA, { business_service: id }, SLA_REFRESH_MS).page?.data[0];
   if (!figures) return "";
-  return html`<h3>${t("This month")}</h3>
-    <p><a href=${link({ screen: "sla", item: id })} onClick=${follow}><b>${availabilityInWords(figures)}</b></a>
+  return html`<h3>${t("SLA")}</h3>
+    <p><a href=${link({ screen: "sla", item: id })} onClick=${follow}><b>${availabilityInWords(figures)}</b></a> ${measuredPeriod(figures)}
       ${figures.target !== null && html` <small>${t("target {target}", { target: percent(figures.target) })}</small>`}</p>
     <${Budget} figures=${figures} />`;
 }

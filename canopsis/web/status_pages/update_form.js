@@ -45,5 +45,9 @@ export function updateSchema(page) {
 export function askForUpdate(page, value, send, heading = value.title || t("New incident")) {
   // A form omits an empty list, which the API would read as "the same services as before".
   const publish = (/** @type {Item} */ update) => send({ phase: "investigating", services: [], ...update });
-  ask(heading, updateSchema(page), publish, { value, button: t("Publish") });
+  const summary = () =>
+    page.subscriptions
+      ? t("This appears on {title} at once, and its subscribers get it by mail. A mail cannot be recalled.", page)
+      : t("This appears on {title} at once. No mail is sent.", page);
+  ask(heading, { ...updateSchema(page), "x-summary": summary }, publish, { value, button: t("Publish") });
 }
