@@ -437,11 +437,14 @@ class Escalator:
         if has_joined and context.resumed_after == "acknowledged" and len(self._situation.alarm.alerts) > 1:
             # The alert that ended the acknowledgement is the first to join, so further ones share a summary.
             context = structs.replace(context, occasion="new_alerts")
-        is_known_to_fallback = context.occasion == "fallback" and recipient.is_current and recipient.delivered
-        if context.occasion == "new_alerts" or (has_joined and (context.occasion == "worse" or is_known_to_fallback)):
+        if context.occasion == "new_alerts" or (has_joined and context.occasion == "worse"):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None else recipient.delivered.at
+        for tracked in self.notice.alerts if len(self._situation.alarm.alerts) > 1 else ():
+            if tracked.is_firing and tracked.id in alert_ids and (page is None or page.at < tracked.news_at):
+                # This recipient never learns of an earlier, worse state, so a return to it needs a page.
+                tracked.worst_state = tracked.state
         return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
 
     def _mark_as_fallback(self, page: Page, occasion: Occasion) -> None:
