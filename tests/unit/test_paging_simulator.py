@@ -108,6 +108,17 @@ REGRESSIONS = {
     "another team gets its one page after an acknowledgement within a window": 10200250,
     "an alarm that leaves its group does not announce its state again": 10201052,
     "no alert waits for a summary to a fallback that has received nothing": 10200632,
+    "the end of a snooze does not page a follower of an acknowledged group": 10201147,
+    "an alarm that is marked as not notified does not wait for its repair": 100202593,
+    "alerts share a summary after a source has acknowledged one": 101000482,
+    "an alert waits for the summary although it ends an acknowledgement": 101004511,
+    "the first alert beside a plain check is named at once": 101003818,
+    "a plain check keeps its clock if it follows an alert while the sender is down": 101004997,
+    "alerts share a summary while the fallback is being retried": 101005478,
+    "an alert that returns from a milder state in a window is paged": 101005505,
+    "a failure after a resolution by hand is paged although the sender was down": 101015963,
+    "an alert that was first paged as a warning is paged when it is critical again": 101021685,
+    "a worse state at the fallback does not delay the next alert": 101025961,
 }
 
 

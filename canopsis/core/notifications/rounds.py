@@ -467,7 +467,8 @@ class _Round:
         """Report a problem that is past and an alarm that is resolved, and close the notice once that is done."""
         alarm, rule = situation.alarm, self._rules.get(notice.rule)
         pages = rule is not None and rule.act.mode is Mode.PAGING
-        has_recovered = not alarm.open and not alarm.state
+        is_resolved_by_hand = any(match.is_resolved for change in situation.changes for match in change.alerts)
+        has_recovered = not alarm.open and not alarm.state and not is_resolved_by_hand
         if pages and has_recovered and resolution_waits(notice, next_alarm_at=situation.next_alarm_at, now=self._now):
             notice.wake_by(ends_at(notice))
             return
