@@ -52,6 +52,7 @@ resource.get(
     "List the condition of a business service on each recent day, the oldest first.",
     query=history.DailyHistoryQuery,
     answer=history.BusinessServiceDay,
+    paged=True,
     answers=_MISSING,
     **_ON_ONE,
 )(history.list_days)

@@ -70,7 +70,7 @@ def unlink_own_account(call: Call) -> Response:
     return _unlink(call, call.user)
 
 
-@resource.get("/slack-accounts", "List the linked Slack accounts.", role="admin", answer=SlackAccount)
+@resource.get("/slack-accounts", "List the linked Slack accounts.", role="admin", answer=SlackAccount, paged=True)
 def list_accounts(call: Call) -> Response:
     return many(call.ask(accounts.list_accounts))
 
