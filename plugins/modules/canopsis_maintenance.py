@@ -83,7 +83,7 @@ def open_window(module: AnsibleModule, api: SiteApi) -> dict[str, Any]:
     params = module.params
     prefix, seconds = id_prefix(params), params["minutes"] * 60
     windows = find_open_windows(api, prefix)
-    current = windows[0] if windows else {"id": prefix + uuid.uuid4().hex[:8]}
+    current: dict[str, Any] = windows[0] if windows else {"id": prefix + uuid.uuid4().hex[:8]}
     wanted = {**current, "hosts": sorted(set(params["hosts"])), "reason": params["reason"] or params["name"]}
     stop = current["next"]["stop"] if windows else 0
     if stop is not None and stop < api.server_time + MIN_SHARE_LEFT * seconds:

@@ -92,7 +92,7 @@ function TokensStep({ settings, reload }) {
 /** @param {{hasApp: boolean}} props */
 function ChannelsStep({ hasApp }) {
   const { page, reload } = usePage(RECEIVERS, { limit: 1000 });
-  const receivers = (page?.data ?? []).filter((receiver) => receiver.notifier === "slack_app");
+  const receivers = (page?.data ?? []).filter((/** @type {Item} */ receiver) => receiver.notifier === "slack_app");
   const hint = t("A channel to which the app is invited: #ops, or an id such as C012AB3CD.");
   const schema = { required: ["channel"], properties: { channel: { title: "Channel", type: "string", description: hint } } };
   const save = async (/** @type {Item} */ { channel }) => {
