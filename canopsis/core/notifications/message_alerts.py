@@ -42,7 +42,7 @@ def summarize_counts(snapshot: Mapping[str, Any], context: MessageContext) -> st
     firing, ended = count_alerts(read_alerts(snapshot)), len(context.ended_alerts)
     if reports_only_ended(context):
         return f"{counted(ended, 'alert')} already ended, {firing or 1} firing"
-    if context.occasion == "new_alerts":
+    if context.occasion == "new_alerts" and not context.resumed_after:
         news = counted(context.new_alerts or 1, "new alert")
         return f"{news}, {firing} firing" if firing > 1 else news
     if ended:

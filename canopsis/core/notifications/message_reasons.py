@@ -141,7 +141,7 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
     is_reminder = REPEATED in happened
     names_people = bool(context.unanswered or context.unreachable)
 
-    match context.occasion:
+    match "resumed" if context.resumed_after else context.occasion:
         case "handover":
             sentence = "You are now on call, and this alarm is still open."
         case "fallback":
@@ -157,7 +157,6 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
             sentence = f"{title_of(alert)} was acknowledged, but that does not cover {alarms}."
         case "new_alerts":
             sentence = f"Since the last message, {counted(context.new_alerts or 1, 'alert')} fired or got worse."
-            sentence = f"{sentence} {_RESUMPTIONS.get(context.resumed_after, '')}".rstrip()
         case "left_group":
             cause = context.former_cause or "another alarm"
             sentence = f"This alarm is still active. It was grouped under {cause}, which no longer explains it."

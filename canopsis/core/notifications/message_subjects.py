@@ -126,7 +126,7 @@ def _choose_note(alert: Mapping[str, Any], happened: Sequence[str], context: Mes
         return context.occasion
     if context.occasion == "escalation" or ESCALATED in happened:
         return "escalated"
-    if context.occasion == "resumed":
+    if context.occasion == "resumed" or context.resumed_after:
         return _RESUMPTION_NOTES.get(context.resumed_after, "still active")
     if context.occasion == "reminder" or (REPEATED in happened and context.occasion != "new_alerts"):
         return "reminder"
