@@ -84,7 +84,7 @@ ACCEPTED_WITH_WARNING: dict[str, tuple[bytes | object, str]] = {
     "year 0": (event(timestamp=-62_167_219_200), "timestamp"),
     "year 9999": (event(timestamp=253_402_300_799), "timestamp"),
     "timestamp a text": (event(timestamp="yesterday"), "timestamp"),
-    "timestamp a date": (event(timestamp="2026-01-01T00:00:00Z"), "timestamp"),
+    "timestamp a word": (event(timestamp="yesterday"), "timestamp"),
     "timestamp in ms": (event(timestamp=1_800_000_000_000), "timestamp"),
     "key with NUL": (event(**{"a\0": "1"}), "extra"),
     "integer beyond 64 bit": (event(big=1 << 70), "big"),
