@@ -223,6 +223,7 @@ SCHEMA_NAMES = {
     "Receiver": "POST /api/v1/receivers body",
     "ReceiverThere": "PUT /api/v1/receivers/{rule_id} body",
     "RecentChange": "GET /api/v1/changes",
+    "RecoveredSnooze": "Alarm.recovered_snoozes",
     "Remove": "FilterRule.actions[remove]",
     "ReplayReport": "POST /api/v1/suggestions/replay",
     "ReplayedAlarm": "SuggestionReplay.silenced_examples",

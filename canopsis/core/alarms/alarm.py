@@ -99,6 +99,13 @@ class AlertMark(Mark, frozen=True, kw_only=True, omit_defaults=True):
     is_shared: bool = False
 
 
+class RecoveredSnooze(msgspec.Struct, frozen=True):
+    """The snooze of an alert that has recovered. It applies again if the alert returns in time."""
+
+    alert_id: str
+    mark: AlertMark
+
+
 class AlertOverflow(msgspec.Struct, frozen=True):
     """Alerts that were merged because their alarm was full: a hash of each key, and what all of them have."""
 
@@ -359,7 +366,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         alerts: The firing alerts, unless only plain checks fail. The worst one sets the state.
         maintenance_since: When it last entered maintenance, or 0.
         snoozed_alerts: The ids of the alerts that fired when the alarm was snoozed, if that is known.
-        recovered_snoozes: The id and the snooze of each alert that has recovered while it was snoozed.
+        recovered_snoozes: The snoozes of the alerts that have recovered.
         alert_labels: The combined labels of those alerts, for matching silences.
         needs: The parents that a service declares itself, as opposed to those of its host.
         business_services: The ids of the business services that contain its entity, at any depth.
@@ -413,7 +420,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     alerts: list[Alert] = msgspec.field(default_factory=list)
     alert_labels: list[str] | None = None
     snoozed_alerts: list[str] | None = None
-    recovered_snoozes: list[tuple[str, AlertMark]] | None = None
+    recovered_snoozes: list[RecoveredSnooze] | None = None
     maintenance_since: float = 0.0
     tags: list[str] = msgspec.field(default_factory=list)
     entity_tags: list[str] = msgspec.field(default_factory=list)

@@ -8,7 +8,16 @@ from typing import NamedTuple
 from msgspec import structs
 
 from canopsis.core.alarms import alert_overflow
-from canopsis.core.alarms.alarm import MUTING_MARKS, Alarm, Alert, AlertMark, Mark, MutingMark, SnoozeMark
+from canopsis.core.alarms.alarm import (
+    MUTING_MARKS,
+    Alarm,
+    Alert,
+    AlertMark,
+    Mark,
+    MutingMark,
+    RecoveredSnooze,
+    SnoozeMark,
+)
 from canopsis.core.alarms.alerts import combined_tags, firing_alerts, is_repeat_of, rank_priority, worst
 from canopsis.core.alarms.change import Draft, speaker, truncate_message
 from canopsis.core.alarms.labels import combined_labels, find_by_labels
@@ -194,7 +203,7 @@ def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
     alarm = draft.alarm
     if not alarm.recovered_snoozes and not alarm.has_mark("snooze"):
         return alerts
-    snoozes = dict(alarm.recovered_snoozes or ())
+    snoozes = {stored.alert_id: stored.mark for stored in alarm.recovered_snoozes or ()}
     if "snooze" not in alarm.with_cause:
         if alarm.snooze is not None and not alarm.state and alarm.snoozed_alerts == [""]:
             # A plain check leaves its snooze on the alarm when it recovers.
@@ -212,7 +221,7 @@ def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
             updated.append(alert.with_mark(snooze))
         else:
             updated.append(alert)
-    draft.set(recovered_snoozes=list(snoozes.items()) or None)
+    draft.set(recovered_snoozes=[RecoveredSnooze(alert_id, mark) for alert_id, mark in snoozes.items()] or None)
     return updated
 
 
