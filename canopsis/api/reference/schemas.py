@@ -94,7 +94,7 @@ def _event(own: Mapping[str, Schema]) -> Schema:
     properties: Schema = {**own, **dict.fromkeys(subject.REQUIRED, _NAME), **_OTHERS}
     properties["perf_data_array"] = own["perf_data_array"] | {"maxItems": MAX_ITEMS}
     # A generated client sends every default. That of a snooze's duration would make an acknowledgement expire.
-    for name in {name for event_type in _FROM_SOURCES for name in event_type.fields}:
+    for name in properties.keys() - {"event_type"}:
         properties[name] = {key: value for key, value in properties[name].items() if key != "default"}
     return {
         "type": "object",
