@@ -31,7 +31,7 @@ def with_declared_names(document: Document) -> Document:
         if schema.pop("title", None) and name not in FORMER_SCHEMA_NAMES.values():
             # In generated Python, these names would hide a local variable or an import.
             is_ambiguous = name.lower() in schema.get("properties", ()) or name == "Mapping"
-            schema["title"] = f"{name}Item" if is_ambiguous else name
+            schema["title"] = f"{name}Model" if is_ambiguous else name
     for former, name in FORMER_SCHEMA_NAMES.items():
         if name in schemas:
             schemas[former] = {"$ref": _REF_PREFIX + name, "deprecated": True}
