@@ -161,7 +161,7 @@ def test_a_client_receives_alarm_changes_in_the_same_form_as_the_list(server, si
         assert {name for each in found for name in shown(each)} == {"new"}
         assert {name for each in found for name in each.data.get("gone", ())} <= {"slight"}
         [listed] = [each for each in alarms.listing(site_db, AlarmQuery()).data if each["_id"] == "new"]
-        assert shown(found[-1])["new"] == listed
+        assert shown(found[-1])["new"] == listed | {"id": "new"}
         change(site_db, "slight", state=2)
         assert shown(stream.read_until_alarm("slight")[-1])["slight"]["state"] == 2
         change(site_db, "new", open=False)
