@@ -23,8 +23,8 @@ how_to_get() {
         printf "this host's package manager (Debian's names: %s)" "$*"
     fi
 }
-# Run a helper script. Any Python 3 of the host will do, because the bundled one may not be installed yet.
-host_python() { if [[ -x ${PYTHON:-} ]]; then "$PYTHON" "$@"; else python3 "$@"; fi; }
+# Run a helper script with any Python 3 of the host. The bundled one may be missing, and root must not run the site's files.
+host_python() { if [[ ${PYTHON:-} && ! ${BUNDLED_PYTHON:-} ]]; then "$PYTHON" "$@"; else python3 "$@"; fi; }
 # Install the Debian packages $@ as root. Wait up to five minutes for each of apt's locks.
 apt_install() {
     local output deadline=$((SECONDS + 300))
