@@ -26,6 +26,7 @@ VERBS = {
     "stage",
     "switch",
     "spare",
+    "blank",
     "replace",
     "plan",
     "system",
