@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034  # read by the other parts
+# shellcheck disable=SC2034,SC2153  # shared with the other parts
 # Source files of the packages. They are fetched once and cached in var/cache/packages with their SHA-256, or supplied with --from.
 #
 # <name>.<kind>.sources lists the source files of a package, for one OS release or for every Linux (PORTABLE_KIND):

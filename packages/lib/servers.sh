@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2153  # NAME is set by a control file
 # Chooses the source of the servers. A package's control.SOURCE replaces functions of its control file, which builds Debian's.
 
 MIN_GLIBC=2.34
