@@ -38,10 +38,12 @@ check_processor() {
     grep -qw avx /proc/cpuinfo || problem "this processor has no AVX, which MongoDB needs (in a virtual machine: CPU type 'host')"
 }
 
+has_host_python() { [[ ${PYTHON:-} && ! ${BUNDLED_PYTHON:-} ]] || command -v python3 >/dev/null; }
+
 check_python() {
     local found
     if [[ $BUNDLED_PYTHON ]]; then
-        host_python -c '' 2>/dev/null || problem "no command python3, which downloads the packages: $(how_to_get python3)"
+        has_host_python || problem "no command python3, which downloads the packages: $(how_to_get python3)"
     fi
     [[ ! $PYTHON ]] || return 0
     found=$(python3 -V 2>/dev/null || echo 'no python3')
@@ -108,14 +110,14 @@ check_memory() {
 # The broker's node name ends in @localhost, so that name must resolve.
 check_name() {
     # Use Python: getent fails on a host that has only a loopback interface, although the servers resolve the name there.
-    host_python -c '' 2>/dev/null || return 0
+    has_host_python || return 0
     host_python -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not resolve to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
 }
 
 # Check that the local site's ports are free. A listener that runs from the prefix is the site itself.
 check_ports() {
     local ports port pid command
-    host_python -c '' 2>/dev/null || return 0
+    has_host_python || return 0
     ports=$(seq "$PORT_BASE" $((PORT_BASE + 6)))
     # shellcheck disable=SC2086
     while read -r port pid command; do
