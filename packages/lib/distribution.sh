@@ -108,11 +108,11 @@ take_debs() {
     done
 }
 
-# Fetch the file $1 of Debian's pool, with the SHA-256 $2, without apt. Mirrors delete a file once it is superseded, but
+# Fetch the file $1 of a Debian mirror, with the SHA-256 $2, without apt. Mirrors delete a file once it is superseded, but
 # Debian's snapshot archive keeps it under its SHA-1, $3.
 fetch_pinned_deb() {
     require_portable_host
-    download_pinned "$2" "${CANOPSIS_DEBIAN_MIRROR:-http://deb.debian.org/debian}/pool/main/$1" "https://snapshot.debian.org/file/$3"
+    download_pinned "$2" "${CANOPSIS_DEBIAN_MIRROR:-http://deb.debian.org}/$1" "https://snapshot.debian.org/file/$3"
     keep_file "$DOWNLOADED"
 }
 
