@@ -299,7 +299,11 @@ class Cluster:
         self.run_checked("rabbitmqctl", step.through, "forget_cluster_node", step.node)
 
     def _join(self, step: Step) -> None:
-        for arguments in (("stop_app",), ("reset",), ("join_cluster", step.through), ("start_app",)):
+        # With Khepri, join_cluster resets the node itself. After a separate reset, RabbitMQ 4.2.5 deletes Khepri's open
+        # files while it joins. The node then works until its next start, when it comes up blank.
+        (uses_khepri,) = self.evaluate(step.through, "[rabbit_feature_flags:is_enabled(khepri_db)]")
+        preparation = [] if uses_khepri else [("stop_app",), ("reset",)]
+        for arguments in (*preparation, ("join_cluster", step.through), ("start_app",)):
             self.run_checked("rabbitmqctl", step.node, *arguments)
         if not await_true(lambda: self._is_up(step), self.params["timeout"], PAUSE):
             raise RefusedError(f"{step.node} joined {step.through} and does not run; see var/log/rabbitmq/ there")
