@@ -33,7 +33,7 @@ def put(host: Any, path: str, **item: Any) -> None:
     site.as_user(host, f"{site.PREFIX}/bin/canopsis api PUT /api/v1/{path} --data {shlex.quote(json.dumps(item))}")
 
 
-@pytest.mark.skipif("CANOPSIS_TEST_IMAGE" in os.environ, reason="the host is not the stand-in")
+@pytest.mark.skipif(not os.environ.get("CANOPSIS_TEST_IMAGE", ":el9").endswith(":el9"), reason="another image")
 def test_the_stand_in_has_the_limits_of_rhel_9(host: Any) -> None:
     assert host.check_output("getconf GNU_LIBC_VERSION") == "glibc 2.34"
     assert host.check_output("python3 --version").startswith("Python 3.9.")
