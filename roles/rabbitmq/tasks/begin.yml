@@ -8,8 +8,3 @@
 
 - name: Start the server
   ansible.builtin.import_tasks: service.yml
-  when: not rabbitmq_is_blank_member
-
-- name: Start a cluster member that has no data
-  ansible.builtin.import_tasks: blank.yml
-  when: rabbitmq_is_blank_member and not ansible_check_mode

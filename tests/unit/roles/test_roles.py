@@ -26,7 +26,6 @@ VERBS = {
     "stage",
     "switch",
     "spare",
-    "blank",
     "replace",
     "plan",
     "system",
