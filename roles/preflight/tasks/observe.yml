@@ -53,7 +53,10 @@
       {{ (preflight_host | canopsis_reach_findings(inventory_hostname, hostvars[inventory_hostname]))
          + (inventory_hostname | canopsis_secret_findings(preflight_names, hostvars[inventory_hostname])) }}
   vars:
-    preflight_source: "{{ inventory_hostname | canopsis_site_servers(groups, hostvars) }}"
+    # Clusters of the conda-forge servers are not tested yet, so blank Debian hosts get them only on request.
+    preflight_source: >-
+      {{ inventory_hostname | canopsis_site_servers(groups, hostvars)
+         or ('debian' if preflight_host.seen.system | default('') is match('debian ') else '') }}
     preflight_broker_source: "{{ (preflight_source or 'conda-forge') if 'rabbitmq' in group_names else '' }}"
     preflight_names: >-
       {{ [] if preflight_secrets_generated
