@@ -82,7 +82,8 @@ def test_an_edit_pins_the_changed_fields_notifies_the_engines_and_is_audited(api
     [document] = stored(api)
     assert document.items() >= (entities.CHANGED | {"infos": {"a%2Eb": "y"}, "habit": {"since": 1}}).items()
     [entry] = api.data("GET", "/audit", role="admin")
-    assert (entry["right"], entry["before"]["infos"], entry["after"]) == ("entities:update", {"a.b": "x"}, entity)
+    assert (entry["right"], entry["before"]["infos"]) == ("entities:update", {"a.b": "x"})
+    assert entry["after"] | {"id": WEB1} == entity
     assert api.data("PATCH", path(WEB1), {"infos": {"a.b": None}})[0]["pinned"] == ["owner"]
 
 
