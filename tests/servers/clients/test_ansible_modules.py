@@ -21,8 +21,10 @@ WAIT_FOR_OK = load("modules", "canopsis_wait_for_ok")
 
 
 @pytest.fixture
-def run_module(url, capsys):
+def run_module(url, capsys, monkeypatch):
     """Run a module with two web servers, of which the first is down."""
+    # Other tests import Ansible's controller, in which a warning is printed instead of returned.
+    monkeypatch.setattr("ansible.module_utils._internal.is_controller", False)
     connection = {"url": [f"http://{HOST}:{free_port()}", url], "authkey": key_of("operator")}
 
     def run(module, check_mode=False, **arguments):
