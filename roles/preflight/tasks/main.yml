@@ -1,7 +1,4 @@
 ---
-- name: Check the controller
-  ansible.builtin.import_tasks: ansible_version.yml
-
 - name: Inspect the host
   ansible.builtin.import_tasks: observe.yml
 

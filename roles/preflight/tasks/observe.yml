@@ -1,4 +1,11 @@
 ---
+- name: Check the release of Ansible
+  ansible.builtin.assert:
+    that: (ansible_version.major, ansible_version.minor) >= (2, 19)
+    quiet: true
+    fail_msg: Deploying Canopsis needs ansible-core 2.19, and this is {{ ansible_version.full }}. Install a newer one.
+  run_once: true
+
 - name: Collect the host's resources
   canopsis_capacity:
     name: "{{ inventory_hostname }}"
