@@ -298,7 +298,7 @@ class TestDeadLetters:
     def test_dead_letter_can_be_discarded(self, api):
         api.database.documents["d1"] = LETTER
         assert api.post("/api/v1/dead-letters/d1/discard", {"comment": "a test"}).json["data"] == [
-            {"_id": "d1", "status": "discarded"}
+            {"id": "d1", "_id": "d1", "status": "discarded"}
         ]
         api.post("/api/v1/dead-letters/d1/discard")
         assert api.database.calls_of(dead_letters.mark_discarded) == [
