@@ -151,7 +151,7 @@ class Client:
         return result.get("data", result) if isinstance(result, dict) else result
 
     def _act(self, path: str, body: object) -> None:
-        # Without the key, a retry after a lost response would fail, because the action no longer applies.
+        # With an idempotency key, a retry gets the first response instead of an error that the action is done.
         self._call("POST", path, body=body, headers={"Idempotency-Key": uuid.uuid4().hex})
 
     def _call(

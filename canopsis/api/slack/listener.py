@@ -52,7 +52,7 @@ class SlackListener(threading.Thread):
                 self._pause = max(min(self._pause * 2, _MAX_PAUSE), error.after)
 
     def _take_lease(self) -> SlackSettings | None:
-        """Return the app's settings if there are any, and this process is the one to connect."""
+        """Take or renew the lease, and return the Slack settings. Return None without settings or the lease."""
         stored = self._ask(rules.get_all, KIND.name, [DEFAULT]).get(DEFAULT)
         if stored is None or not self._ask(leases.take, LEASE, self._holder, _LEASE_SECONDS):
             return None

@@ -77,7 +77,7 @@ class Envelope:
 
     def set_logged(self, events: dict[str, Sequence[Event]]) -> None:
         self.logged_events = events
-        # The last item of the content, the alert, is not part of the public tuple.
+        # Extensions expect the tuple of release 1.1.0, which lacks the last item of ``content_of``.
         self.logged = {event_id: content_of(uses[0])[:-1] if uses else None for event_id, uses in events.items()}
 
     def add(self, more: Envelope) -> None:

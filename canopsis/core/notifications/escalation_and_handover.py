@@ -289,7 +289,7 @@ class Escalator:
         return False
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
-        """Adopt and return an earlier page, if it covers the followers or alerts that are newly due."""
+        """Return a destination's earlier page, and mark it as current, if no new first page is needed."""
         recipient = self.notice.find_recipient(name)
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
