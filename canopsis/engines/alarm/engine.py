@@ -91,6 +91,8 @@ class _CachedEntity:
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
         failure_clocks: Those of its last resolved alarm, or UNSET until they are loaded.
         last_ok: The timestamp of the newest OK check that this process knows, or 0.
+        earlier_ok: An OK check before that: the one that its alarm knew, or the one before ``unseen_alert`` ended.
+        unseen_alert: The key and start of the alert that ``last_ok`` ended, if there was no alarm for it.
         has_logged_checks: Whether the search for its last OK found any check result. None before that search.
         unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
         soft_since: The timestamp of its first soft failure. It is out of date unless it is later than ``last_ok``.
@@ -103,6 +105,8 @@ class _CachedEntity:
     swings: FlapHistory | UnsetType | None = UNSET
     failure_clocks: list[FailureClock] | UnsetType | None = UNSET
     last_ok: float = 0.0
+    earlier_ok: float = 0.0
+    unseen_alert: tuple[str, float] | None = None
     has_logged_checks: bool | None = None
     unrecovered: Alarm | None = None
     soft_since: float = 0.0
@@ -304,10 +308,13 @@ class AlarmEngine(Engine):
                 _publish_alert(repeat_change, own, effects)
             return _with_outcome(own, alarm, repeat_change)
         entity = work.envelope.entity(own.entity_id)
+        if type(own) is Check and own.state and known.unseen_alert == (own.alert_fingerprint, own.alert_starts):
+            # The first report of a Prometheus with a slow clock looks like a recovery.
+            known.last_ok, known.unseen_alert = 0.0, None
         last_ok = known.last_ok
         if not last_ok and known.unrecovered is None:
             ok_before = OK_SEARCH_PERIOD if known.has_logged_checks is False else ASSUMED_OK_BEFORE
-            last_ok = min(self._since, own.timestamp - ok_before)
+            last_ok = max(known.earlier_ok, min(self._since, own.timestamp - ok_before))
         around = AlarmContext(
             work.rules, entity, known.swings or None, last_ok, known.unrecovered, known.failure_clocks or ()
         )
@@ -338,6 +345,9 @@ class AlarmEngine(Engine):
         if known.newest is None or not at < known.newest <= now:
             known.newest = at
         if not event.state:
+            known.unseen_alert = None
+            if event.alert_starts and known.alarm is None:
+                known.earlier_ok, known.unseen_alert = known.last_ok, (event.alert_fingerprint, event.alert_starts)
             known.last_ok = at
         elif not event.state_type and known.soft_since <= known.last_ok:
             known.soft_since = at
@@ -354,7 +364,8 @@ class AlarmEngine(Engine):
         self._since = min(self._since, ctx.now)
         for entity in unknown:
             alarm = found.get(entity)
-            memory[entity] = _CachedEntity(alarm, None if alarm is None else alarm.last_event, self._since)
+            newest, earlier_ok = (None, 0.0) if alarm is None else (alarm.last_event, alarm.last_ok)
+            memory[entity] = _CachedEntity(alarm, newest, self._since, earlier_ok=earlier_ok)
 
 
 def _record_change(change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
