@@ -167,6 +167,8 @@ def subjects_of_alert(alarm: Mapping[str, Any], alert: Alert) -> list[dict[str, 
         subject |= {"output": alert.output, "long_output": ""}
     for mark in alert.marks:
         subject[mark.kind] = alarm.get(mark.kind) or msgspec.to_builtins(mark)
+        if mark.kind == "ack":
+            subject["ack_expires"] = mark.until
     if alert.overflow is None:
         return [subject]
     common = {"tags": [*alert.overflow.common_tags, *entity_tags], "alert_labels": list(alert.overflow.common_labels)}

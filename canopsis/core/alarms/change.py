@@ -195,6 +195,8 @@ class Draft:
         output of an alert that has just begun, and ends all marks.
         """
         alarm, state = self.alarm, said
+        # When a state set by hand ends, the alarm gets worse although none of its alerts did.
+        alerts_decide = ended is not None and alarm.state_lock is not None and bool(alarm.alerts)
         if new_alert is not None:
             ended = {name: f"A new alert fired: {new_alert}" for name in MUTING_MARKS if getattr(alarm, name)}
         if alarm.state_lock is not None:
@@ -206,7 +208,7 @@ class Draft:
         if alarm.ack is None and alarm.snooze is None and alarm.cancel is None:
             self.follow_status()
         else:
-            self.end_marks({**(ended or {}), **marks_ended_by(state, alarm)})
+            self.end_marks({**(ended or {}), **({} if alerts_decide else marks_ended_by(state, alarm))})
 
     def end_marks(self, reasons: Mapping[MutingMark, str]) -> None:
         """Remove acknowledgements, snoozes or cancellations. ``reasons`` maps each one to its history message."""
