@@ -418,7 +418,7 @@ class _Round:
 
         # Each rule's decision can depend on the alerts that the other rules track.
         for notice in notices:
-            self._update_repair(notice, repaired=cause or alarm)
+            self._update_repair(notice, alarm, repaired=cause or alarm)
             observe_alarm(notice, self._rules.get(notice.rule), situation)
         escalators = []
         for notice in notices:
@@ -450,7 +450,7 @@ class _Round:
         self._result.messages += ladders.send_over_channels(messages[earlier_messages:], escalators, situation)
         return marks
 
-    def _update_repair(self, notice: Notice, *, repaired: Alarm) -> None:
+    def _update_repair(self, notice: Notice, alarm: Alarm, *, repaired: Alarm) -> None:
         """Let the repair of an alarm or its cause delay only a new problem, so that it adds to no earlier wait."""
         if notice.repair is None and not self._repairs:
             return
@@ -458,6 +458,8 @@ class _Round:
         has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
             notice.repair = None
+        elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < repaired.created:
+            notice.repair = None  # It fell due before its cause began, while the sender was down.
         elif self._repairs is not None:
             notice.repair = repair = self._repairs.get(repaired.id)
             if repair is not None:
