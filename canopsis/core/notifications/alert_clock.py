@@ -15,7 +15,7 @@ from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
 from canopsis.core.notifications.alert_matching import MAX_TEXT, match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
-from canopsis.core.notifications.notice import RECOVERY_TIME, Notice, TrackedAlert
+from canopsis.core.notifications.notice import RECOVERY_TIME, EscalationRun, Notice, Progress, TrackedAlert
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.status import STATES, WEIGHTS
@@ -109,14 +109,17 @@ class AlertClocks:
                 for name, page in pages.items()
                 if page.at >= tracked.news_at and (page.at < ended_at or page.notification_id not in by_hand)
             }
-            owners = situation.filter_owners(situation.owners_of_alert(tracked), self._rule.act)
-            for run in (run for run in notice.runs if run.serves(owners)):
+            for run in self._find_runs(tracked):
                 named = [name for name in run.audience if name in named_by]
                 if tracked.is_firing or not tracked.is_reported:
                     tracked.paged = tuple(dict.fromkeys((*tracked.paged, *named)))
                 relies_on_other_rules = not run.audience and not run.unnotified and last_page_at >= tracked.news_at
                 if relies_on_other_rules or any(name not in run.bystanders for name in named):
                     tracked.is_reported, tracked.is_owed_page = True, False
+
+    def _find_runs(self, tracked: TrackedAlert) -> list[EscalationRun]:
+        owners = self._situation.filter_owners(self._situation.owners_of_alert(tracked), self._rule.act)
+        return [run for run in self._notice.runs if run.serves(owners)]
 
     def _observe_all(self, matches: Collection[AlertMatch], *, at: float, is_complete: bool) -> None:
         """Apply some matches. With ``is_complete``, all other alerts have ended."""
@@ -204,6 +207,8 @@ class AlertClocks:
                 tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
             elif tracked.is_firing:
                 tracked.break_at = tracked.observed_at = at
+                steps = [self._notice.progress, *(run.progress for run in self._find_runs(tracked))]
+                tracked.progress = Progress.furthest(steps)
             if match.mute is not None and match.mute.reason == "maintenance" and tracked.mute is None:
                 tracked.mute, tracked.muted_at = match.mute, at
             return
@@ -255,6 +260,9 @@ class AlertClocks:
             tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
         else:
             tracked.since += max(0.0, paused_for)
+            if tracked.was_due and tracked.mute is None and not self._find_runs(tracked):
+                # Its escalation has ended with its alarm or its group.
+                self._notice.progress = Progress.furthest([self._notice.progress, tracked.progress])
         pages = (recipient.page for notice in self._situation.notices for recipient in notice.recipients)
         if is_new_problem or not tracked.was_due:
             self._note_news(tracked, at)

@@ -119,6 +119,7 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
         is_owed_page: Whether it needs one page despite that mute, which was chosen for several teams' alerts.
         is_reported: Whether a page that covers it has reached somebody who counts.
         paged: The destinations that have received a page about it.
+        progress: During a short recovery, how far its escalation had come.
     """
 
     id: str
@@ -142,6 +143,7 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
     was_due: bool = False
     is_reported: bool = False
     paged: tuple[str, ...] = ()
+    progress: Progress | None = None
 
     @property
     def is_firing(self) -> bool:
@@ -251,6 +253,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
         delivered: The last page that it is known to have received.
         is_current: Whether these pages belong to an escalation that is still going on and still includes it.
         alerts_named_at: When it was last paged because alerts had joined.
+        updated_state: The state that an update has announced since its last page, or 0.
         has_received: Whether it has ever received a page about the alarm.
         unconfirmed: Until then, the ids of the last messages to it. They are withdrawn if the problem ends first.
         incident: The id of an earlier alarm of the same problem, if the destination was first paged about that one.
@@ -267,6 +270,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
     is_current: bool = False
     reminded_at: float = 0.0
     alerts_named_at: float = 0.0
+    updated_state: int = 0
     has_received: bool = False
     unconfirmed: tuple[str, ...] = ()
     incident: str = ""

@@ -412,7 +412,8 @@ class _Transition:
                 continue
             # Other alerts can keep the notice's problem going after that of this escalation has ended.
             is_in_time = self._alerts is None or any(
-                tracked.joined_at < run.paused_at + RECOVERY_TIME for tracked in groups.get(run.owners, ())
+                (tracked.observed_at if tracked.muted_at else tracked.joined_at) < run.paused_at + RECOVERY_TIME
+                for tracked in groups.get(run.owners, ())
             )
             if is_in_time and run.paused_at < observed_at.get(run.owners, 0.0):
                 run.paused_at = None
@@ -420,7 +421,22 @@ class _Transition:
     def _has_expired(self, run: EscalationRun) -> bool:
         # While the sender was down, a problem can have ended and another begun.
         is_for_earlier_problem = run.started_at < self._notice.began_at and not self._followers
-        return is_for_earlier_problem or (run.paused_at is not None and self._now >= run.paused_at + RECOVERY_TIME)
+        has_paused_long = run.paused_at is not None and self._now >= run.paused_at + RECOVERY_TIME
+        return is_for_earlier_problem or (has_paused_long and not self._awaits_shift(run))
+
+    def _awaits_shift(self, run: EscalationRun) -> bool:
+        """Whether the rule's hours have ended before anybody was on call for an escalation."""
+        notice = self._notice
+        had_gap = run.escalates and any(obstacle.reason == "gap" for obstacle in run.obstacles)
+        if not had_gap or not notice.is_failing or self._rule.is_active(self._now):
+            return False
+        return not any(recipient.via_rota and recipient.is_current for recipient in notice.recipients)
+
+    def _has_shift_begun(self, run: EscalationRun) -> bool:
+        addresses = [address for step in self._rule.act.steps for address in step.to]
+        audience = self._situation.directory.audience(addresses, run.owners or (), self._now)
+        self._notice.wake_by(audience.valid_until)
+        return any(name not in run.audience for name in audience.destinations)
 
     # The alarm by itself
 
@@ -486,13 +502,17 @@ class _Transition:
             fallback_may_follow = run.unreached_since is not None and not run.unnotified
             if run.escalates and (run.step < last_step or fallback_may_follow):
                 return None
+            if self._awaits_shift(run) and self._has_shift_begun(run):
+                return None
         off_hours = holds.check_schedule(self._rule, self._now)
         return None if off_hours is None or self._has_news_from_hours() else off_hours
 
     def _has_news_from_hours(self) -> bool:
         """Whether an alert or a worse state fell due within the rule's hours, and no page has followed."""
         notice, rule = self._notice, self._rule
-        paged_at = max((recipient.page.at for recipient in notice.recipients if recipient.page), default=inf)
+        # Each team has its own summaries, so the oldest page decides.
+        pages = (recipient.page for recipient in notice.recipients if recipient.is_current)
+        paged_at = min((page.at for page in pages if page), default=inf)
         if not notice.runs or paged_at == inf:
             return False
         if self._alerts is None:
