@@ -119,6 +119,21 @@ REGRESSIONS = {
     "a failure after a resolution by hand is paged although the sender was down": 101015963,
     "an alert that was first paged as a warning is paged when it is critical again": 101021685,
     "a worse state at the fallback does not delay the next alert": 101025961,
+    "the repair of a later cause does not hide a failure from the sender's downtime": 101008567,
+    "a failure after a cancelled alarm is reported although the sender was down": 101021348,
+    "a restarted worker keeps the last OK check of an alarm that a person resolves": 101026784,
+    "a step that had nobody on call pages the next shift after the rule's hours": 101013400,
+    "each team's alert keeps its step in the next alarm": 101017363,
+    "a page by hand goes on when only an acknowledged alert is left": 101018737,
+    "an alert keeps its step if its group ends during its short recovery": 101019788,
+    "a check that gets worse after a state set by hand is paged at once": 101028493,
+    "an alert whose acknowledgement expires starts at the first step": 101021887,
+    "an alert from a slow clock is grouped under its host": 101015669,
+    "another rule's page is enough for a team whose alert somebody else has muted": 101011066,
+    "the end of a state set by hand does not end a snooze": 101011920,
+    "a fallback page names the ended alert that it is about": 101029135,
+    "a page does not announce a worse state that an update has announced": 101024763,
+    "a page about an ended alert covers the firing one that it lists": 101029406,
 }
 
 

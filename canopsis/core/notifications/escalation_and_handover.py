@@ -270,9 +270,9 @@ class Escalator:
     def _is_worse_than(self, page: Page) -> bool:
         if page.severity < self._severity:
             return True
-        # The page may have been about a worse alert, whose end an update has reported since.
-        was_reported_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity
-        return was_reported_milder and page.at < self._news_at and not self._has_alert_joined(page)
+        # The page may have been about another alert, which has ended or improved since.
+        was_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity or page.at < self.notice.worsened_at
+        return was_milder and page.at < self._news_at and not self._has_alert_joined(page)
 
     def _has_alert_joined(self, page: Page) -> bool:
         return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
@@ -294,7 +294,7 @@ class Escalator:
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
             return None
-        if page.step == step == 0 and self._joins_next_summary(recipient, page):
+        if page.step == step == 0 and (self._has_just_listed_alerts(page) or self._joins_next_summary(recipient, page)):
             recipient.is_current = True
             return page
         if page.step != step or any(problem.alarm_id == self.notice.alarm_id for problem in self.problems):
@@ -315,6 +315,11 @@ class Escalator:
             return None
         recipient.is_current = True
         return page
+
+    def _has_just_listed_alerts(self, page: Page) -> bool:
+        """Whether a page about ended or acknowledged alerts has listed those that fall due a moment later."""
+        are_listed = all(0 < problem.news_at <= page.at for problem in self.problems)
+        return are_listed and self._severity <= page.severity and self._now < page.at + DUPLICATE_WINDOW
 
     def _joins_next_summary(self, recipient: Recipient, page: Page) -> bool:
         """Whether only new alerts have ended an acknowledgement, soon after a summary of other new alerts."""
@@ -440,7 +445,7 @@ class Escalator:
         if context.occasion == "new_alerts" or (has_joined and context.occasion == "worse"):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
-        paged_at = 0.0 if recipient.delivered is None else recipient.delivered.at
+        paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
         for tracked in self.notice.alerts if len(self._situation.alarm.alerts) > 1 else ():
             if tracked.is_firing and tracked.id in alert_ids and (page is None or page.at < tracked.news_at):
                 # This recipient never learns of an earlier, worse state, so a return to it needs a page.
@@ -508,9 +513,7 @@ class Escalator:
             for change in reversed(self._situation.changes):
                 if words := tuple(word for word in change.words if word in STATE_WORDS and word in self.rule.on):
                     return words, change.event_id
-            # While the alarm was acknowledged or grouped, an update may have announced this state.
-            was_held = context.occasion in ("resumed", "left_group")
-            if not was_held or WEIGHTS[self.notice.last_state or 0] < self._severity:
+            if WEIGHTS[recipient.updated_state] < self._severity:
                 return (_GOT_WORSE,), ""
         return (REPEATED,), ""
 

@@ -12,7 +12,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.directory import Destination, Directory, is_ladder, owners_of
-from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.notifications.happenings import RESOLVED, STATE_WORDS
 from canopsis.core.notifications.notice import Notice, Recipient, TrackedAlert
 from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
 from canopsis.core.notifications.rule import CompiledRule
@@ -128,6 +128,8 @@ class Situation:
         recipient = notice.ensure_recipient(destination.name)
         message.is_first = not recipient.is_current
         recipient.contact, recipient.via_rota = destination.contact, destination.via_rota
+        if is_page or not STATE_WORDS.isdisjoint(happened):
+            recipient.updated_state = 0 if is_page else self.alarm.state
         if not recipient.has_received and (is_page or recipient.page is not None):
             recipient.unconfirmed = (*recipient.unconfirmed, message.id)[-MAX_UNCONFIRMED:]
         if RESOLVED in happened:
