@@ -10,6 +10,7 @@ import argparse
 import statistics
 import sys
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -73,7 +74,7 @@ def save(db: Store, documents: list[Document], kind: str = NAME) -> None:
     """Store rules at once, and have them in force."""
     if documents:
         made = [{"_id": f"{kind}/{each['id']}", "kind": kind, "id": each["id"], "rule": each} for each in documents]
-        db[rules.COLLECTION].insert_many(made)
+        db[rules.COLLECTION].insert_many(document | {"updated": datetime.now(UTC)} for document in made)
         db[rules.VERSIONS].update_one({"_id": kind}, {"$inc": {"version": 1}}, upsert=True)
 
 
