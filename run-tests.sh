@@ -7,6 +7,9 @@ readonly STAGES=(lint types layers unit servers console site molecule)
 readonly SERVERS=(mongodb erlang rabbitmq-server) THIRD_PARTY=(alertmanager prometheus slapd ntfy rclone)
 readonly VENV=$PWD/.venv LOGS=$PWD/log/tests
 export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-tests}
+# The test servers reuse the downloads of the local site, and the sites of the tests reuse those of the test servers.
+LOCAL_SITES=${CANOPSIS_PREFIX:-${HOME:-}/canopsis:${HOME:-}/canopsis-site:/opt/canopsis}
+export CANOPSIS_REUSE_DOWNLOADS=${CANOPSIS_REUSE_DOWNLOADS:-$CANOPSIS_TEST_CACHE/servers:$LOCAL_SITES}
 
 usage() {
     cat <<'TEXT'
@@ -34,6 +37,7 @@ Add -v to see the name of each test instead of the progress.
 Variables
   CANOPSIS_TEST_CACHE    where the servers are kept between runs (~/.cache/canopsis-tests)
   CANOPSIS_TEST_PREFIX   a prefix that already holds the servers
+  CANOPSIS_TEST_SERVERS  conda-forge (the default) or debian
   CANOPSIS_TEST_ENGINE   podman or docker, for the container hosts; CANOPSIS_TEST_IMAGE an image of your own for them
 TEXT
 }
@@ -47,22 +51,26 @@ need() { command -v "$1" >/dev/null || lacking+=("$2"); }
 wants() { [[ " ${stages[*]} " == *" $1 "* ]]; }
 wants_beyond_quick() { [[ $size != quick ]] && wants "$1"; }
 
+# Call a helper of build-install.sh in a subshell, because its file sets traps.
+# shellcheck source=/dev/null
+build_helper() { (. packages/lib/common.sh && "$@"); }
+
 install_packages() {
-    local install="apt-get install --yes --no-install-recommends ${lacking[*]}"
-    if ((EUID != 0)) || ! command -v apt-get >/dev/null; then
-        cannot "this host lacks ${lacking[*]}. Install them with: sudo apt-get update && sudo $install"
-    fi
+    ((${#lacking[@]})) || return 0
     printf 'installing %s\n' "${lacking[*]}"
-    # shellcheck source=/dev/null
-    (. packages/lib/common.sh && apt_install --no-install-recommends "${lacking[@]}") &>"$LOGS/apt.log" ||
-        cannot "$install failed, see $LOGS/apt.log"
+    build_helper apt_install --no-install-recommends "${lacking[@]}" &>"$LOGS/apt.log" ||
+        cannot "apt-get could not install ${lacking[*]}, see $LOGS/apt.log.$(other_system_advice)"
 }
 
-# Check all system packages before any test starts. As root, install the missing ones; otherwise print the command to do so.
-bring_packages() {
-    local lacking=()
+other_system_advice() {
+    grep -qx ID=debian /etc/os-release ||
+        printf '\nThis system may not package them all. CONTRIBUTING.md says where to get them, under "Other systems".'
+}
+
+# Collect the missing system packages in `lacking`. Only root with apt can install them; anybody else gets the command.
+check_packages() {
     need git git
-    python3 -c 'import ensurepip, venv' 2>/dev/null || lacking+=(python3-venv)
+    need python3 python3-venv
     ! wants types || need tsc node-typescript
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
     ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
@@ -71,21 +79,28 @@ bring_packages() {
     # The headless shell cannot show notifications.
     ! wants_beyond_quick console || need chromium chromium
     # Playwright's bundled Node.js needs libatomic, but its package does not declare that.
-    ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
+    ! wants console || /sbin/ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
     ! wants_beyond_quick site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
     if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
         need ssh openssh-client
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
     fi
-    ((${#lacking[@]} == 0)) || install_packages
+    if ((${#lacking[@]})) && { ((EUID != 0)) || ! command -v apt-get >/dev/null; }; then
+        cannot "this host lacks ${lacking[*]}. Install them with: $(build_helper how_to_get "${lacking[@]}")$(other_system_advice)"
+    fi
+}
+
+choose_python() {
     # Prefer the system Python, which is last in PATH: sites run on it, and a pyenv build is slower.
     for PYTHON in $(type -ap python3 | tac); do "$PYTHON" -c 'import ensurepip, tomllib' 2>/dev/null && return; done
-    cannot "Python 3.11 or newer is needed, $(python3 --version) was found"
+    ./build-install.sh install --prefix "$CANOPSIS_TEST_CACHE/servers" python
+    PYTHON=$CANOPSIS_TEST_CACHE/servers/opt/python/current/bin/python3
 }
 
 # Recreate the virtual environment when the pinned requirements or Python change. It counts as usable only once it is complete.
 bring_python() {
     local wanted
+    choose_python
     wanted=$(cat requirements/dev.txt <("$PYTHON" --version) | sha256sum)
     if [[ ! -f $VENV/complete || $(<"$VENV/complete") != "$wanted" ]]; then
         printf 'making the Python environment of the tests in %s\n' "$VENV"
@@ -99,12 +114,32 @@ bring_python() {
 }
 
 bring_servers() {
-    [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint; } || return 0
-    export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
     local packages=(actionlint biome)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
     if wants_beyond_quick servers || wants_beyond_quick console; then packages+=("${THIRD_PARTY[@]}"); fi
-    ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" "${packages[@]}"
+    ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" --servers "${CANOPSIS_TEST_SERVERS:-conda-forge}" "${packages[@]}"
+}
+
+# Install the system packages, the Python environment and the servers in parallel.
+set_up() {
+    local lacking=() pids=() pid status=0
+    check_packages
+    # The other steps need Python.
+    if ! command -v python3 >/dev/null; then install_packages; lacking=(); fi
+    install_packages &
+    pids+=($!)
+    bring_python &
+    pids+=($!)
+    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint; }; then
+        export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
+        bring_servers &
+        pids+=($!)
+    fi
+    # Background jobs ignore Ctrl-C.
+    trap 'kill "${pids[@]}" 2>/dev/null; exit 130' INT
+    for pid in "${pids[@]}"; do wait "$pid" || status=1; done
+    trap - INT
+    return "$status"
 }
 
 main() {
@@ -136,15 +171,13 @@ main() {
     ((${#stages[@]})) || stages=("${STAGES[@]}")
     [[ $size == all || " ${paths[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
     mkdir -p "$LOGS"
-    bring_packages
+    set_up
     # Tests list the checkout's files with git. A checkout that came as an archive gets a separate repository without commits.
     export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0=$PWD
     if [[ ! -e .git ]]; then
         export GIT_DIR=$LOGS/git GIT_WORK_TREE=$PWD
         git init --quiet
     fi
-    bring_python
-    bring_servers
     export PATH=$VENV/bin:$PATH VIRTUAL_ENV=$VENV
     # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
     unset PYTHONDONTWRITEBYTECODE

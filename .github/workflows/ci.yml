@@ -18,7 +18,7 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # Canopsis builds only on Debian, and run-tests.sh installs the packages it needs only as root.
+    # The tests use tools from Debian, and run-tests.sh installs the packages it needs only as root.
     container:
       image: debian:12
       # The tests wait for stopped servers to disappear, so orphaned processes must be reaped.

@@ -97,3 +97,36 @@ jobs:
 
       - name: Run the scenario
         run: ./run-tests.sh "$TEST"
+
+  systems:
+    name: Deploy to ${{ matrix.image }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        image: ["ubuntu:22.04", "ubuntu:24.04", "almalinux:9"]
+    container:
+      image: debian:12
+      options: --init --privileged
+      volumes:
+        - /var/lib/containers
+    env:
+      LANG: C.UTF-8
+      BASE: docker.io/library/${{ matrix.image }}
+      CANOPSIS_TEST_IMAGE: localhost/canopsis-host:nightly
+    steps:
+      - name: Install what the actions need
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates git podman runc netavark
+
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - name: Add systemd and sshd to the image
+        run: podman build --isolation chroot --network host --build-arg "BASE=$BASE" --tag "$CANOPSIS_TEST_IMAGE" molecule/images
+
+      - name: Run the scenario
+        run: ./run-tests.sh molecule -k portable

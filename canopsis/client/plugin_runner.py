@@ -13,6 +13,8 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from canopsis.pidfd import pidfd_open
+
 UNKNOWN = 3
 MAX_OUTPUT = 1 << 20
 
@@ -53,7 +55,7 @@ def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Plugin
 
 def _read(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> tuple[bytes, bytes, str]:
     """Read until the plugin exits or closes its output. Return stdout, stderr and the reason for aborting, if any."""
-    with selectors.DefaultSelector() as selector, os.fdopen(os.pidfd_open(process.pid), "rb", 0) as end:
+    with selectors.DefaultSelector() as selector, os.fdopen(pidfd_open(process.pid), "rb", 0) as end:
         selector.register(end, selectors.EVENT_READ)
         buffers: dict[object, bytearray] = {}
         for stream in (process.stdout, process.stderr):

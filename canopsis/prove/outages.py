@@ -15,6 +15,7 @@ from canopsis.errors import InputError, SiteError
 from canopsis.ops.host.processes import all_processes
 from canopsis.ops.host.programs import ENGINES, members
 from canopsis.ops.host.supervisor import RUNNING, Supervisor
+from canopsis.pidfd import pidfd_open, pidfd_send_signal
 
 KINDS = {
     "engines": ENGINES,
@@ -117,9 +118,9 @@ class Freeze:
 
     def _stop(self, pid: int) -> None:
         with suppress(ProcessLookupError):
-            descriptor = os.pidfd_open(pid)
+            descriptor = pidfd_open(pid)
             self._cleanup.callback(_thaw, descriptor)
-            signal.pidfd_send_signal(descriptor, signal.SIGSTOP)
+            pidfd_send_signal(descriptor, signal.SIGSTOP)
 
     def end(self) -> None:
         self._cleanup.close()
@@ -127,7 +128,7 @@ class Freeze:
 
 def _thaw(descriptor: int) -> None:
     with suppress(ProcessLookupError):
-        signal.pidfd_send_signal(descriptor, signal.SIGCONT)
+        pidfd_send_signal(descriptor, signal.SIGCONT)
     os.close(descriptor)
 
 

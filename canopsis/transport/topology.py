@@ -30,6 +30,9 @@ RabbitMQ 4's default of 20 is too low, because each lost connection counts. The 
 limit for queues that declare none. A message that crashes its engine is removed much earlier (see poison_messages.py).
 """
 
+CONSUMER_DISCONNECTED_TIMEOUT_MS = 5000
+"""How long RabbitMQ 4.3 reserves a queue for a consumer whose broker is unreachable. Its default is one minute."""
+
 X_DEATH_VALIDATED_SINCE = (4, 0)
 """The first RabbitMQ version that validates a sender's ``x-death`` header when the message is published.
 
@@ -118,6 +121,9 @@ def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "q
         arguments["x-queue-type"] = queue_type
     if queue.ordered:
         arguments["x-single-active-consumer"] = True
+    if quorum and version >= (4, 2):
+        # RabbitMQ 4.2 only stores this argument, but it cannot be added to the queue after an upgrade.
+        arguments["x-consumer-disconnected-timeout"] = CONSUMER_DISCONNECTED_TIMEOUT_MS
     if queue.binding and queue.binding[0] == DEAD:
         # The dead-letter queue must never drop a message.
         return arguments | ({"x-delivery-limit": -1} if quorum and version >= (4, 0) else {})

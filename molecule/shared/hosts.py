@@ -32,6 +32,9 @@ NETWORK = "canopsis-molecule"
 WAIT = 60
 """Seconds to wait for a host's sshd."""
 
+BUNDLE_MAKERS = {"el9": "bookworm"}
+"""Hosts of these releases get the bundle of another, which shows that one bundle fits all systems."""
+
 CONTAINERS_CONF = """\
 [containers]
 default_ulimits = ["nofile=20000:20000", "nproc=9000:9000"]
@@ -165,7 +168,9 @@ def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, pa
         older.unlink()
     settings = pip_settings() | {name: value for name, value in os.environ.items() if name.startswith("SSL_")}
     mounts = {path: path for path in paths_of(settings.values()) if not path.startswith("/etc/ssl/certs")} | trust()
-    command = [engine, "run", "--rm", "--network", "host"]
+    command = [engine, "run", "--rm", "--network", "host", "--env", "CANOPSIS_REUSE_DOWNLOADS"]
+    prefixes = os.environ.get("CANOPSIS_REUSE_DOWNLOADS", "").split(":")
+    mounts |= {path: path for path in paths_of(f"{prefix}/var/cache/packages/pinned" for prefix in prefixes)}
     command += [word for path in mounts for word in ("--volume", f"{path}:{path}:ro")]
     command += ["--volume", f"{checkout}:/source:ro", "--volume", f"{CACHE}:/out"]
     command += [word for name, value in settings.items() for word in ("--env", f"{name}={value}")]
@@ -203,7 +208,7 @@ def hosts_of(inventory: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 def releases_of(inventory: dict[str, Any]) -> dict[str, str]:
-    """Return the Debian release of each host: its ``test_release``, the inventory's default, or bookworm."""
+    """Return the release of each host: its ``test_release``, the inventory's default, or bookworm."""
     common = inventory["canopsis"].get("vars", {}).get("test_release", "bookworm")
     return {name: variables.get("test_release", common) for name, variables in hosts_of(inventory).items()}
 
@@ -278,8 +283,9 @@ def create(scenario: str) -> None:
     """Make the hosts of ``scenario`` and what its inventory lacks: connections, common variables and secrets."""
     releases = releases_of(inventory_of(scenario))
     refuse_one_for_all(set(releases.values()))
-    engine, images = settle_engine(releases.values())
-    bundles = {release: make_bundle(engine, image, release) for release, image in images.items()}
+    makers = {release: BUNDLE_MAKERS.get(release, release) for release in releases.values()}
+    engine, images = settle_engine([*makers, *makers.values()])
+    bundles = {release: make_bundle(engine, images[maker], maker) for release, maker in makers.items()}
     if not works([engine, "network", "inspect", f"{NETWORK}-{scenario}"]):
         run([engine, "network", "create", f"{NETWORK}-{scenario}"])
     folder = scenario_folder(scenario) / "inventory"

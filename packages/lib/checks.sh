@@ -10,6 +10,7 @@ problem() { PROBLEMS+=("$1"); }
 
 check_host() {
     PROBLEMS=()
+    choose_sources
     check_tools
     check_processor
     check_python
@@ -27,19 +28,24 @@ check_host() {
 
 check_tools() {
     local tool
-    for tool in dpkg-deb:dpkg flock:util-linux tar:tar sha256sum:coreutils xargs:findutils setsid:util-linux; do
+    for tool in flock:util-linux tar:tar sha256sum:coreutils xargs:findutils setsid:util-linux; do
         command -v "${tool%:*}" >/dev/null || problem "no command ${tool%:*}: $(how_to_get "${tool#*:}")"
     done
 }
 
 check_processor() {
-    [[ $(uname -m) == x86_64 ]] || { problem "processor $(uname -m): MongoDB is prebuilt for x86_64 only"; return; }
+    [[ $(uname -m) == x86_64 ]] || { problem "processor $(uname -m): MongoDB is prebuilt for x86_64 only. See \"Other processors\" in docs/install.md"; return; }
     grep -qw avx /proc/cpuinfo || problem "this processor has no AVX, which MongoDB needs (in a virtual machine: CPU type 'host')"
 }
 
+has_host_python() { [[ ${PYTHON:-} && ! ${BUNDLED_PYTHON:-} ]] || command -v python3 >/dev/null; }
+
 check_python() {
     local found
-    if find_python; then return; fi
+    if [[ $BUNDLED_PYTHON ]]; then
+        has_host_python || problem "no command python3, which downloads the packages: $(how_to_get python3)"
+    fi
+    [[ ! $PYTHON ]] || return 0
     found=$(python3 -V 2>/dev/null || echo 'no python3')
     if python3 -c 'import sys; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))' 2>/dev/null; then
         problem "$found has no venv: $(how_to_get python3-venv)"
@@ -61,9 +67,10 @@ offered_python() {
 }
 
 check_sources() {
-    [[ ! $FROM_OPTION ]] || return 0
+    if [[ $SERVERS == conda-forge ]] && ! is_portable_host; then problem "$(portable_host_needed)"; fi
+    [[ $SERVERS == debian && ! $FROM_OPTION ]] || return 0
     if ! command -v apt-get >/dev/null; then
-        problem "no apt-get: the servers come from Debian's package sources; on another system give a bundle made on this release with --from"
+        problem "no apt-get: Debian's servers come from its package sources; on another system, use --servers conda-forge"
     elif ! apt-get -o Debug::NoLocking=1 --print-uris update 2>/dev/null | grep "^'" >/dev/null; then
         problem "apt has no package sources: add some in /etc/apt/sources.list.d, or give a bundle with --from"
     fi
@@ -103,19 +110,19 @@ check_memory() {
 # The broker's node name ends in @localhost, so that name must resolve.
 check_name() {
     # Use Python: getent fails on a host that has only a loopback interface, although the servers resolve the name there.
-    [[ ${PYTHON:-} ]] || return 0
-    "$PYTHON" -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not resolve to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
+    has_host_python || return 0
+    host_python -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not resolve to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
 }
 
 # Check that the local site's ports are free. A listener that runs from the prefix is the site itself.
 check_ports() {
     local ports port pid command
-    [[ ${PYTHON:-} ]] || return 0
+    has_host_python || return 0
     ports=$(seq "$PORT_BASE" $((PORT_BASE + 6)))
     # shellcheck disable=SC2086
     while read -r port pid command; do
         [[ $port && $command != *"$PREFIX/"* ]] || continue
         [[ ${SITE_OWNER_UID:-} && $pid == - && $command == *"user id $SITE_OWNER_UID" ]] && continue
         problem "port $port is taken by ${pid/#-/?} (${command:0:120}): stop it, or move all ports: CANOPSIS_PORT_BASE=$((PORT_BASE + 10000)) ./build-install.sh"
-    done <<<"$("$PYTHON" "$HERE/packages/lib/listeners.py" $ports)"
+    done <<<"$(host_python "$HERE/packages/lib/listeners.py" $ports)"
 }

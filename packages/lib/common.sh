@@ -6,12 +6,25 @@ warn() { printf 'build-install.sh: %s\n' "$*" >&2; }
 die()  { warn "$*"; exit 1; }
 # shellcheck disable=SC2034  # read by the other parts
 NETWORK_HINT='Check the network; behind a proxy, set http_proxy and https_proxy. For an offline host, make a bundle elsewhere (./build-install.sh bundle) and give it with --from'
-# Print the command that installs the Debian packages $@. It updates first, because a new host has no package lists.
+# Print the command that installs the packages $@, given by their Debian names. apt updates first, because a new host has no lists.
 how_to_get() {
-    local sudo=''
+    local sudo='' name names=()
+    local -A rpm_names=(
+        [python3-venv]=python3.12 [passwd]=shadow-utils [libatomic1]=libatomic [openssh-client]=openssh-clients
+        [snmp]=net-snmp-utils [chromium-headless-shell]=chromium-headless [monitoring-plugins-basic]=nagios-plugins-load
+    )
     ((EUID == 0)) || sudo='sudo '
-    printf '%sapt-get update && %sapt-get install %s' "$sudo" "$sudo" "$*"
+    if command -v apt-get >/dev/null; then
+        printf '%sapt-get update && %sapt-get install %s' "$sudo" "$sudo" "$*"
+    elif command -v dnf >/dev/null; then
+        for name in "$@"; do names+=("${rpm_names[$name]:-$name}"); done
+        printf '%sdnf install %s' "$sudo" "${names[*]}"
+    else
+        printf "this host's package manager (Debian's names: %s)" "$*"
+    fi
 }
+# Run a helper script with any Python 3 of the host. The bundled one may be missing, and root must not run the site's files.
+host_python() { if [[ ${PYTHON:-} && ! ${BUNDLED_PYTHON:-} ]]; then "$PYTHON" "$@"; else python3 "$@"; fi; }
 # Install the Debian packages $@ as root. Wait up to five minutes for each of apt's locks.
 apt_install() {
     local output deadline=$((SECONDS + 300))

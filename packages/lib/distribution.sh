@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2153  # set by the other parts
 # Source "distribution": packages from the host's apt sources, downloaded and unpacked but never installed.
 # The lists and the cache are private, so root is not needed. The status file is empty, so the downloads depend only on the
 # OS release, and a bundle works on every host with that release.
@@ -55,6 +56,7 @@ fetch_distribution() {
     local folder wanted=() keep=() names
     while (($#)) && [[ $1 != -- ]]; do wanted+=("$1"); shift; done
     keep=("${@:2}")
+    command -v apt-get >/dev/null || die "$NAME: this build comes from Debian's package sources, and this host has no apt-get"
     lock_folder "$(apt_folder)" quiet
     apt_lists
     names=${wanted[*]}
@@ -106,6 +108,14 @@ take_debs() {
     done
 }
 
+# Fetch the file $1 of a Debian mirror, with the SHA-256 $2, without apt. Mirrors delete a file once it is superseded, but
+# Debian's snapshot archive keeps it under its SHA-1, $3.
+fetch_pinned_deb() {
+    require_portable_host
+    download_pinned "$2" "${CANOPSIS_DEBIAN_MIRROR:-http://deb.debian.org}/$1" "https://snapshot.debian.org/file/$3"
+    keep_file "$DOWNLOADED"
+}
+
 # Print the version of the fetched Debian package that matches $1. The epoch is dropped because the version is used as a folder name.
 deb_version() {
     local file
@@ -121,11 +131,14 @@ deb_version() {
 }
 
 # True when the broker has data from before RabbitMQ 3.13, which RabbitMQ 4 cannot read, and the loaded package would have
-# major version $1 or later.
+# major version $1 or later. A broker with data changes its source only in `update`, and never to Debian's older releases.
 broker_stays() {
-    local before
+    local before source
+    [[ -d $PREFIX/var/lib/rabbitmq/mnesia ]] || return 1
     before=$(installed_of rabbitmq-server)
-    [[ $before == 3.* && $before != 3.13.* && -d $PREFIX/var/lib/rabbitmq/mnesia ]] || return 1
+    source=$(installed_of "$NAME" servers)
+    if [[ ${source:-debian} != "$SERVERS" && ($VERB != update || $SERVERS == debian) ]]; then return 0; fi
+    [[ $before == 3.* && $before != 3.13.* ]] || return 1
     fetch_package
     VERSION=$(recorded "$(sources_file "$CONTROL")" version)
     ((${VERSION%%.*} >= $1))
@@ -137,7 +150,11 @@ unpack_debs() {
     match_files '*.deb'
     mkdir -p -- "$1"
     for deb in "${GIVEN[@]}"; do
-        dpkg-deb -x "$deb" "$1" || die "$NAME: cannot unpack ${deb##*/}"
+        if [[ $KIND == "$PORTABLE_KIND" ]]; then
+            unpack_archive "$deb" "$1"
+        else
+            dpkg-deb -x "$deb" "$1" || die "$NAME: cannot unpack ${deb##*/}"
+        fi
     done
 }
 

@@ -1,13 +1,14 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034  # read by the other parts
+# shellcheck disable=SC2034,SC2153  # shared with the other parts
 # Source files of the packages. They are fetched once and cached in var/cache/packages with their SHA-256, or supplied with --from.
 #
-# <name>.<host kind>.sources lists the source files of a package:
+# <name>.<kind>.sources lists the source files of a package, for one OS release or for every Linux (PORTABLE_KIND):
 #   version 5.12.0-14
 #   recipe <sha256 of everything that decides what to fetch and how to build>
 #   file <sha256> <name>
 
 declare -A GIVEN_FILES=()
+PORTABLE_KIND=linux-$HOSTTYPE
 
 cache_folder() { printf '%s/var/cache/packages' "$PREFIX"; }
 
@@ -24,7 +25,7 @@ open_work() {
 # Print the folder with the source files: that of --from if given, otherwise the cache.
 files_folder() { printf '%s' "${FROM_FOLDER:-$(cache_folder)}"; }
 
-sources_file() { printf '%s/%s.%s.sources' "$(files_folder)" "$1" "$HOST_KIND"; }
+sources_file() { printf '%s/%s.%s.sources' "$(files_folder)" "$1" "${KIND:-$HOST_KIND}"; }
 
 # Print the value of key $2 in the record file $1.
 recorded() {
@@ -49,7 +50,7 @@ open_from() {
     fi
     compgen -G "$FROM_FOLDER/*.sources" >/dev/null ||
         die "--from $from holds no packages; make it with ./build-install.sh bundle"
-    compgen -G "$FROM_FOLDER/*.$HOST_KIND.sources" >/dev/null ||
+    compgen -G "$FROM_FOLDER/*.$HOST_KIND.sources" >/dev/null || compgen -G "$FROM_FOLDER/*.$PORTABLE_KIND.sources" >/dev/null ||
         die "--from $from is for $(kinds_in "$FROM_FOLDER"), this host is $HOST_KIND; run bundle on such a host"
 }
 
@@ -62,7 +63,7 @@ kinds_in() {
 keep_file() {
     local path
     for path in "$@"; do
-        printf 'file %s %s\n' "$(digest "$path")" "${path##*/}" >>"$SOURCES"
+        printf 'file %s %s\n' "$(digest "$path")" "${path#"$(cache_folder)"/}" >>"$SOURCES"
     done
 }
 
@@ -82,7 +83,7 @@ fetch_package() {
     started=$(clock)
     sources=$(sources_file "$CONTROL")
     if [[ ${FROM_FOLDER:-} ]]; then
-        [[ -r $sources ]] || die "$CONTROL is not in ${FROM_OPTION}; make a bundle with it: ./build-install.sh bundle $CONTROL"
+        [[ -r $sources ]] || die "$CONTROL is not in ${FROM_OPTION} for ${KIND:-$HOST_KIND}; make a bundle with it on such a host: ./build-install.sh bundle $CONTROL"
         return 0
     fi
     if [[ ${1:-} != fresh && $(recorded "$sources" recipe) == "$RECIPE" ]] && sources_complete "$sources"; then
@@ -172,9 +173,32 @@ link_system() {
 # Download with Python, which every build host has. curl and wget may be missing.
 download() {
     local why
-    need_python
-    why=$("$PYTHON" -c 'import shutil, sys, urllib.request
+    why=$(host_python -c 'import shutil, sys, urllib.request
 with urllib.request.urlopen(sys.argv[1], timeout=60) as reply, open(sys.argv[2], "wb") as target:
     shutil.copyfileobj(reply, target)' "$1" "$2" 2>&1) ||
         die "$NAME: cannot download its archive (${why##*$'\n'}). $NETWORK_HINT"
 }
+
+# Set DOWNLOADED to the cached file with the SHA-256 $1. If it is missing, copy it from a prefix in CANOPSIS_REUSE_DOWNLOADS,
+# or download it from the URL $2, or else from $3.
+download_pinned() {
+    local sum=$1 name=${2##*/} part prefix prefixes
+    DOWNLOADED=$(cache_folder)/pinned/$name
+    if has_digest "$DOWNLOADED" "$sum"; then return; fi
+    part=$(work_folder)/$name
+    mkdir -p -- "${DOWNLOADED%/*}"
+    IFS=: read -ra prefixes <<<"${CANOPSIS_REUSE_DOWNLOADS:-}"
+    for prefix in "${prefixes[@]}"; do
+        if cat -- "$prefix/var/cache/packages/pinned/$name" >"$part" 2>/dev/null && has_digest "$part" "$sum"; then
+            mv -- "$part" "$DOWNLOADED"
+            return
+        fi
+    done
+    if [[ ${3:-} ]]; then (download "$2" "$part") 2>/dev/null || download "$3" "$part"; else download "$2" "$part"; fi
+    has_digest "$part" "$sum" || die "$NAME: the download of $name does not have the SHA-256 $sum; check the mirror, and run the command again"
+    mv -- "$part" "$DOWNLOADED"
+}
+
+has_digest() { [[ -r $1 && $(digest "$1") == "$2" ]]; }
+
+unpack_archive() { host_python "$HERE/packages/lib/unpack.py" "$1" "$2" || die "$NAME: cannot unpack ${1##*/}"; }

@@ -8,6 +8,7 @@
 
 PACKAGES=(mongodb erlang rabbitmq-server collectd-libs collectd canopsis)
 ALL_PACKAGES=("${PACKAGES[@]}" controller ansible-runner)
+SERVERS=debian BUNDLED_PYTHON='' # until choose_sources has run
 FORMAT=1
 
 records()      { printf '%s/var/lib/packages' "$PREFIX"; }
@@ -21,7 +22,7 @@ known_package() {
 
 # Load a control file. Its functions replace those of the previously loaded package. NAME-7 is another release series of NAME.
 load_package() {
-    CONTROL=$1 NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE=''
+    CONTROL=$1 NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE='' KIND='' VARIANT=''
     recipe_inputs() { :; }
     version_to_build() { printf '%s' "$VERSION"; }
     # shellcheck disable=SC2329  # a control file need not override it
@@ -34,6 +35,17 @@ load_package() {
     stays()   { false; }
     # shellcheck source=/dev/null
     . "$HERE/packages/$1/control"
+    if [[ -r $HERE/packages/$1/control.$SERVERS ]]; then
+        VARIANT=$SERVERS
+    elif [[ $SERVERS == system && -r $HERE/packages/$1/control.conda-forge ]] && is_portable_host; then
+        VARIANT=conda-forge # Only the broker comes from the host.
+    fi
+    if [[ $VARIANT ]]; then
+        KIND=$PORTABLE_KIND
+        # shellcheck source=/dev/null
+        . "$HERE/packages/$1/control.$VARIANT"
+    fi
+    if [[ $IN_PLACE && $BUNDLED_PYTHON ]]; then REQUIRES=python KIND=$PORTABLE_KIND; fi
     [[ $NAME == "$1" || $NAME == "${1%-[0-9]*}" ]] || die "packages/$1/control: NAME is '$NAME', not '$1'"
 }
 
@@ -41,7 +53,12 @@ load_package() {
 load_recipe() {
     load_package "$1"
     if [[ $IN_PLACE ]]; then need_python; fi
-    RECIPE=$({ printf '%s\n' "$FORMAT"; cat -- "$HERE/packages/$1/control"; recipe_inputs; } | digest_text)
+    RECIPE=$({ printf '%s\n' "$FORMAT"; cat -- "$HERE/packages/$1/control"; recipe_inputs; source_inputs; } | digest_text)
+}
+
+source_inputs() {
+    printf '%s' "$KIND"
+    [[ ! $VARIANT ]] || cat -- "$HERE/packages/$CONTROL"/*"$VARIANT"*
 }
 
 # Append the named packages and their requirements to ORDER, requirements first.
@@ -161,6 +178,7 @@ place_stage() {
 describe() {
     printf 'name %s\nversion %s\nrecipe %s\ninputs %s\nrequires %s\ndescription %s\n' \
         "$NAME" "$RELEASE" "$RECIPE" "$INPUTS" "$REQUIRES" "$DESCRIPTION"
+    [[ ! $VARIANT ]] || printf 'servers %s\n' "$VARIANT"
 }
 
 # Activate version $1. $2 is "held" when an operator rolled back an update.
@@ -242,7 +260,7 @@ check_package() {
 # True when the installed version cannot be upgraded directly to this one.
 must_stay() {
     [[ $(installed_of "$NAME") ]] && stays || return 1
-    warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot use the stored data. See docs/upgrade.md"
+    warn "$NAME stays at $(installed_of "$NAME"): ${VERSION:-the build from $SERVERS} cannot use the stored data. See docs/upgrade.md"
 }
 
 install_package() {

@@ -1,14 +1,26 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2153  # NAME is set by a control file
-# Finds the host's Python interpreter, fetches wheels and installs them offline.
+# Chooses the Python interpreter, fetches wheels and installs them offline.
 
 PYTHON_WANTED='3.11 to 3.13'
+BUNDLED_PYTHON_VERSION=3.13
 
-# Set PYTHON and PYTHON_VERSION to an interpreter that can create virtual environments. Prefer python3, the distribution's default.
-need_python() {
-    [[ ! ${PYTHON:-} ]] || return 0
-    find_python || die "no Python $PYTHON_WANTED with venv on this host: $(how_to_get python3-venv)"
+# Set PYTHON and PYTHON_VERSION to an interpreter that can create virtual environments, if there is one for this host.
+# Prefer the host's, because its distribution provides security fixes.
+choose_python() {
+    PYTHON='' PYTHON_VERSION='' BUNDLED_PYTHON=''
+    if [[ $PYTHON_OPTION == host ]] || ! is_portable_host; then find_python || true; return; fi
+    if [[ ! $PYTHON_OPTION ]] && ! needs_bundled_python && find_python; then return; fi
+    BUNDLED_PYTHON=yes PYTHON_VERSION=$BUNDLED_PYTHON_VERSION PYTHON=$PREFIX/opt/python/current/bin/python$BUNDLED_PYTHON_VERSION
 }
+
+# True when the site already runs on the bundled Python, or the bundle has wheels only for that one.
+needs_bundled_python() {
+    [[ $(installed_of canopsis requires) != python ]] || return 0
+    [[ ${FROM_FOLDER:-} && -r $FROM_FOLDER/python.$PORTABLE_KIND.sources ]] && ! grep -qs '[.]whl$' "$FROM_FOLDER"/*."$HOST_KIND".sources
+}
+
+need_python() { [[ ${PYTHON:-} ]] || die "no Python $PYTHON_WANTED with venv on this host: $(how_to_get python3-venv)"; }
 
 find_python() {
     local name found
@@ -56,6 +68,8 @@ print(max(glob.glob(folder + "/pip-*.whl"), default=""))')
 
 ready_tools() {
     need_python
+    # `fetch` and `build` install nothing else, but pip needs its interpreter.
+    [[ -x $PYTHON ]] || "$HERE/build-install.sh" install python --quiet --prefix "$PREFIX" ${FROM_FOLDER:+--from "$FROM_FOLDER"}
     lock_folder "$(cache_folder)/tools" quiet
     TOOLS=$(tools_python)
     unlock_folder
@@ -63,12 +77,14 @@ ready_tools() {
 
 # Source "wheel": files from the Python package index, downloaded with this host's pip configuration.
 fetch_wheels() {
-    local folder wheel
+    local folder wheel platforms=()
     ready_tools
+    # These wheels may go into a bundle, so they must not need this host's newer glibc.
+    [[ ! $BUNDLED_PYTHON ]] || mapfile -t platforms < <(seq -f '--platform=manylinux_2_%g_x86_64' "${MIN_GLIBC#2.}" -1 5)
     folder=$(work_folder)/wheels.$NAME
     rm -rf -- "$folder"
     mkdir -p -- "$folder"
-    clean_pip "$TOOLS" -m pip download -q --only-binary :all: --dest "$folder" "$@" >"$folder.log" 2>&1 ||
+    clean_pip "$TOOLS" -m pip download -q --only-binary :all: "${platforms[@]}" --dest "$folder" "$@" >"$folder.log" 2>&1 ||
         die "$(pip_failure "$folder.log")"
     for wheel in "$folder"/*; do
         mv -- "$wheel" "$(cache_folder)/"
@@ -79,7 +95,7 @@ fetch_wheels() {
 # Fetch all wheels of a requirements file with hashes. The same file always yields the same wheels, so they are fetched only once.
 fetch_requirements() {
     local list wheels
-    list=$(cache_folder)/$( { cat -- "$1"; printf '%s\n' "$PYTHON_VERSION"; } | digest_text | cut -c1-16).wheels
+    list=$(cache_folder)/$( { cat -- "$1"; printf '%s\n' "$PYTHON_VERSION$KIND"; } | digest_text | cut -c1-16).wheels
     if sources_complete "$list"; then cat -- "$list" >>"$SOURCES"; return; fi
     wheels=$(wc -l <"$SOURCES")
     fetch_wheels --require-hashes -r "$1"

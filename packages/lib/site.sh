@@ -19,6 +19,7 @@ build_site() {
     open_prefix
     # The bundle is unpacked once and reused for the entire run, including the roles.
     CANOPSIS_FROM=${FROM_FOLDER:-}
+    if [[ $SERVERS_OPTION ]]; then EXTRA_ARGS+=(-e "canopsis_servers=$SERVERS_OPTION"); fi
     in_order "${PACKAGES[@]}" controller
     check_packages
     open_log
@@ -120,7 +121,7 @@ start_job() {
     log=$(work_folder)/job.$1.log
     if [[ $FROM_OPTION ]]; then from=(--from "${FROM_FOLDER:-$FROM_OPTION}"); fi
     # Use a separate process group, so that stopping the job also stops its children.
-    setsid "$HERE/build-install.sh" "$verb" --prefix "$PREFIX" "${from[@]}" "$@" >"$log" 2>&1 </dev/null &
+    setsid "$HERE/build-install.sh" "$verb" --prefix "$PREFIX" "${SOURCE_OPTIONS[@]}" "${from[@]}" "$@" >"$log" 2>&1 </dev/null &
     JOB_NAME[$!]=$name JOB_LOG[$!]=$log JOB_START[$!]=$(clock)
 }
 
@@ -278,7 +279,6 @@ build_site_as_root() {
     command -v runuser >/dev/null || die "no command runuser: $(how_to_get util-linux)"
     command -v useradd >/dev/null || die "no command useradd: $(how_to_get passwd)"
     SITE_OWNER_UID=$(id -u "$SITE_USER" 2>/dev/null || true)
-    bring_python
     read_site
     check_host
     make_user
@@ -289,7 +289,7 @@ build_site_as_root() {
         trap 'as_user rm -rf -- "$(given_files)"' EXIT
         hand_over_files
         as_user env CANOPSIS_PREFIX="$PREFIX" CANOPSIS_PORT_BASE="$PORT_BASE" CANOPSIS_BY_ROOT=yes \
-            "$source/build-install.sh" ${VERB:+"$VERB"} --prefix "$PREFIX" "${from[@]}" -- "${EXTRA_ARGS[@]}"
+            "$source/build-install.sh" ${VERB:+"$VERB"} --prefix "$PREFIX" "${SOURCE_OPTIONS[@]}" "${from[@]}" -- "${EXTRA_ARGS[@]}"
     )
     start_at_boot
 }
@@ -306,13 +306,6 @@ hand_over_files() {
         as_user tee -- "$copy" <"${BASH_REMATCH[2]}" >/dev/null
         EXTRA_ARGS[place]=${BASH_REMATCH[1]}@$copy
     done
-}
-
-# python3-venv is the only Debian package that root installs automatically, and it prints a notice when it does.
-bring_python() {
-    if find_python || ! command -v apt-get >/dev/null || [[ $FROM_OPTION ]]; then return 0; fi
-    say "This host's Python has no venv: apt-get install python3-venv"
-    apt_install python3-venv >/dev/null 2>&1 || warn "apt-get install python3-venv failed"
 }
 
 make_user() {
@@ -359,7 +352,7 @@ is_of_another() {
 }
 
 by_owner() {
-    local given=("$@")
+    local given=("$@" "${SOURCE_OPTIONS[@]}")
     SITE_USER=$(stat -c %U -- "$PREFIX")
     copy_checkout
     if [[ $FROM_OPTION ]]; then

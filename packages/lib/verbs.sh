@@ -18,27 +18,33 @@ usage() {
 Options
   --prefix DIR   where to build (default: $CANOPSIS_PREFIX, else /opt/canopsis as root, ~/canopsis otherwise)
   --from DIR     take the files from a bundle (archive or unpacked folder); needs no network
+  --servers SOURCE   conda-forge, debian or system (default: what the site has, else conda-forge)
+  --python SOURCE    host or conda-forge (default: what the site has, else the host's if it is suitable)
   --quiet        print errors only
 Packages: mongodb erlang rabbitmq-server collectd-libs collectd canopsis, and controller (ansible-core)
           ansible-runner is needed only on hosts that run jobs
+          python is installed with the packages that need it
           mongodb-7 is needed only to upgrade a site that has MongoDB 6.0
 TEXT
 }
 
 parse() {
     VERB='' NAMES=() PREFIX_OPTION='' FROM_OPTION='' JSON='' BACK='' NEWEST='' FETCHED='' OUTPUT='' YES='' KEEP_DATA='' EXTRA_ARGS=()
+    SERVERS_OPTION='' PYTHON_OPTION=''
     while (($#)); do
         case $1 in
-            --prefix | --from | --output)
+            --prefix | --from | --output | --servers | --python)
                 [[ ${2:-} ]] || misuse "$1 needs a value"
                 case $1 in
                     --prefix) PREFIX_OPTION=$2 ;;
                     --from) FROM_OPTION=$2 ;;
                     --output) OUTPUT=$2 ;;
+                    --servers) SERVERS_OPTION=$2 ;;
+                    --python) PYTHON_OPTION=$2 ;;
                 esac
                 shift
                 ;;
-            --prefix=* | --from=* | --output=*) set -- "${1%%=*}" "${1#*=}" "${@:2}"; continue ;;
+            --prefix=* | --from=* | --output=* | --servers=* | --python=*) set -- "${1%%=*}" "${1#*=}" "${@:2}"; continue ;;
             --json) JSON=yes ;;
             --back) BACK=yes ;;
             --newest) NEWEST=yes ;;
@@ -53,6 +59,9 @@ parse() {
         esac
         shift
     done
+    [[ $SERVERS_OPTION =~ ^(conda-forge|debian|system|)$ ]] || misuse "--servers $SERVERS_OPTION: choose conda-forge, debian or system"
+    [[ $PYTHON_OPTION =~ ^(host|conda-forge|)$ ]] || misuse "--python $PYTHON_OPTION: choose host or conda-forge"
+    SOURCE_OPTIONS=(${SERVERS_OPTION:+"--servers=$SERVERS_OPTION"} ${PYTHON_OPTION:+"--python=$PYTHON_OPTION"})
 }
 
 # Print HOME, or the user's home folder from the passwd database if HOME is unset.
@@ -88,6 +97,7 @@ open_prefix() {
     HOST_KIND=$(host_kind)
     open_work
     if [[ $FROM_OPTION ]]; then open_from "$FROM_OPTION"; fi
+    choose_sources
 }
 
 each_package() {
@@ -131,9 +141,9 @@ installed_packages() {
 # Delete cached files that no package uses any more.
 drop_unused_files() {
     local path
-    for path in "$(cache_folder)"/*.deb "$(cache_folder)"/*.whl; do
+    for path in "$(cache_folder)"/*.deb "$(cache_folder)"/*.whl "$(cache_folder)"/pinned/*; do
         [[ -e $path ]] || continue
-        grep -qF " ${path##*/}" "$(cache_folder)"/*.sources || rm -f -- "$path"
+        grep -qF " ${path#"$(cache_folder)"/}" "$(cache_folder)"/*.sources || rm -f -- "$path"
     done
 }
 
@@ -148,8 +158,9 @@ verb_remove() {
 
 verb_list() {
     local name objects=()
+    choose_sources
     if [[ ! $JSON ]]; then print_row PACKAGE INSTALLED BEFORE DESCRIPTION; fi
-    for name in "${ALL_PACKAGES[@]}"; do
+    for name in "${ALL_PACKAGES[@]}" ${BUNDLED_PYTHON:+python}; do
         load_package "$name"
         if [[ $JSON ]]; then
             objects+=("$(list_json)")
@@ -181,15 +192,35 @@ list_json() {
     printf ',"requires":%s,"description":%s}' "$(json_text "$REQUIRES")" "$(json_text "$DESCRIPTION")"
 }
 
-verb_bundle() {
-    local list name
-    open_prefix
+# Fetch the packages with the servers of source $1 and the Python of source $2, and add their files to the list $3.
+add_to_bundle() {
+    local SERVERS_OPTION=$1 PYTHON_OPTION=$2 SOURCE_OPTIONS=(--servers "$1" --python "$2") name
+    choose_sources
     in_order "${NAMES[@]:-${ALL_PACKAGES[@]}}"
     if is_of_another; then by_owner fetch "${ORDER[@]}"; else each_package fetch_one; fi
+    for name in "${ORDER[@]}"; do
+        load_package "$name"
+        basename -- "$(sources_file "$name")"
+        sed -n 's/^file [^ ]* //p' "$(sources_file "$name")"
+    done >>"$3"
+}
+
+verb_bundle() {
+    local list debian_python=conda-forge
+    open_prefix
     OUTPUT=${OUTPUT:-$PWD/canopsis-bundle-$HOST_KIND.tar}
     list=$(work_folder)/bundle.list
-    for name in "${ORDER[@]}"; do basename -- "$(sources_file "$name")"; done >"$list"
-    for name in "${ORDER[@]}"; do sed -n 's/^file [^ ]* //p' "$(sources_file "$name")"; done | sort -u >>"$list"
+    if find_python; then debian_python=host; fi
+    if [[ $SERVERS_OPTION == debian ]] || ! is_portable_host; then
+        add_to_bundle "$SERVERS" "${PYTHON_OPTION:-$debian_python}" "$list"
+    else
+        add_to_bundle "${SERVERS_OPTION:-conda-forge}" "${PYTHON_OPTION:-conda-forge}" "$list"
+        # The bundle may be meant for a site that still has Debian's servers.
+        if [[ ! $SERVERS_OPTION && ($HOST_KIND == debian-* || $(existing_servers) == debian) ]]; then
+            add_to_bundle debian "${PYTHON_OPTION:-$debian_python}" "$list"
+        fi
+    fi
+    sort -u -o "$list" "$list"
     tar --owner=0 --group=0 -cf "$OUTPUT.part" -C "$(files_folder)" -T "$list" || { rm -f -- "$OUTPUT.part"; die "cannot write $OUTPUT"; }
     mv -- "$OUTPUT.part" "$OUTPUT"
     say "  bundle    $OUTPUT ($(du -h -- "$OUTPUT" | cut -f1)); use it with --from"

@@ -37,7 +37,15 @@ from ansible.module_utils.canopsis_secrets import names_for, needed  # noqa: E40
 
 # Variables that the playbooks set at run time, which are not part of the inventory.
 # canopsis_host is a fact, which Ansible also offers as a variable unless inject_facts_as_vars is off.
-RUNTIME = ("preflight_host", "preflight_seen", "preflight_findings", "preflight_site", "rabbitmq_seen", "canopsis_host")
+RUNTIME = (
+    "preflight_host",
+    "preflight_seen",
+    "preflight_findings",
+    "preflight_site",
+    "preflight_site_servers",
+    "rabbitmq_seen",
+    "canopsis_host",
+)
 ROLES = Path(__file__).resolve().parents[2] / "roles"
 CONFIG_SUFFIXES = (".yml", ".yaml", ".json", ".csv", ".tsv")
 STATUS_EXIT_CODES = (0, 1, 3)
@@ -273,16 +281,34 @@ def reach_findings(result: Mapping[str, Any], host: str, known: Mapping[str, Any
     return rows + list(result.get("findings", ()))
 
 
-def seen_of(seen: Mapping[str, Any], after: float) -> dict[str, Any]:
+def site_servers(host: str, groups: Mapping[str, list[str]], hostvars: Mapping[str, Any]) -> str:
+    """Return the source of a host's servers: the chosen one, its current one, or the other brokers'; else ''."""
+    if chosen := _value(hostvars[host], "canopsis_servers"):
+        return str(chosen)
+    brokers = groups.get("rabbitmq", [])
+    if host in brokers and _value(hostvars[host], "rabbitmq_ha_mode") == "classic":
+        return "debian"
+    # Only brokers must agree, so any other new host can run any system.
+    for name in [host, *brokers] if host in brokers else [host]:
+        if existing := hostvars[name].get("ansible_facts", {}).get("canopsis_host", {}).get("servers"):
+            return str(existing)
+    return ""
+
+
+def seen_of(seen: Mapping[str, Any], after: float, broker_source: str = "debian") -> dict[str, Any]:
     """Convert the facts that the canopsis_capacity module collected from a host to the fields of ``HostFacts``.
 
     ``after`` is the controller's time after the collection, and is used to compute the host's clock skew.
+    ``broker_source`` decides which release a broker without data will get.
     """
+    broker = seen["broker"]
+    if not seen["nodes"] and broker_source != "debian":
+        broker = canopsis_hosts.BROKER_OF_CONDA_FORGE if broker_source == "conda-forge" else ""
     return {
         "names": {name: tuple(addresses) for name, addresses in seen["names"].items()},
         "offset": canopsis_hosts.offset(seen["asked_at"], seen["clock"], after),
         "system": seen["system"],
-        "broker": seen["broker"],
+        "broker": broker,
         "hostname": seen["hostname"],
         "nodes": tuple(seen["nodes"]),
         "known": tuple(seen["known"]),
@@ -388,6 +414,7 @@ class FilterModule:
             "canopsis_secret_findings": secret_findings,
             "canopsis_inventory_findings": inventory_findings,
             "canopsis_host_findings": host_findings,
+            "canopsis_site_servers": site_servers,
             "canopsis_seen": seen_of,
             "canopsis_reach_findings": reach_findings,
             "canopsis_names": names_of,

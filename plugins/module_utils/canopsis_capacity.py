@@ -15,6 +15,7 @@ ROLE_MEMORY_MB = {"mongodb": 384, "rabbitmq": 300, "engines": 250, "webserver": 
 SYSTEM_MEMORY_MB = 200
 MIN_CACHE_GB = 0.25
 MIN_PYTHON = (3, 11)
+MIN_GLIBC = (2, 34)
 MACHINES = ("x86_64", "amd64")
 MIN_OPEN_FILES = 4096
 
@@ -45,6 +46,16 @@ class HostResources:
     database: bool = False  # The data path contains a MongoDB database.
     venv: bool = True  # Python can create virtual environments.
     acl: bool = True  # setfacl is installed.
+    glibc: tuple[int, ...] = MIN_GLIBC  # Empty with another C library.
+    package_manager: str = "apt-get"  # Empty if the host has none that we know.
+    missing_tools: tuple[str, ...] = ()  # Packages whose commands the build needs.
+    selinux: bool = False  # SELinux is enforcing.
+    firewalld: bool = False  # firewalld is running.
+    deployed: bool = False
+
+    @property
+    def runs_conda_forge(self) -> bool:
+        return self.machine in MACHINES and self.glibc >= MIN_GLIBC
 
 
 @dataclass(frozen=True)
@@ -59,6 +70,10 @@ class HostRequirements:
     memory_mb: int = 0
     login: str = "root"  # The SSH user.
     ports: Mapping[int, str] = field(default_factory=dict)  # By port number, the variable that sets it.
+    prefix: str = "/opt/canopsis"
+    servers: str = ""  # The source of the servers, if the operator chose one.
+    mongodb_source: str = "conda-forge"
+    installs_packages: bool = False  # The deployment may use the host's package manager.
 
 
 @dataclass(frozen=True)
@@ -95,7 +110,7 @@ def cache_gb(memory: int, roles: Iterable[str], max_gb: float = 0.0) -> float:
 
 def check(found: HostResources, needed: HostRequirements) -> list[Finding]:
     """Compare a host's resources with its requirements, and return all errors and warnings."""
-    groups = (_disk, _memory, _working_set, _ports, _system)
+    groups = (_disk, _memory, _working_set, _ports, _system, _servers, _security)
     return [finding for group in groups for finding in group(found, needed)]
 
 
@@ -141,21 +156,80 @@ def _ports(found: HostResources, needed: HostRequirements) -> list[Finding]:
     ]
 
 
+def missing_packages(host: HostResources, needed: HostRequirements) -> list[str]:
+    """Return the system packages that the deployment needs and the host lacks."""
+    # Ansible uses setfacl to hand files from an ordinary login to the site's user.
+    needs_acl = needed.login != "root" and not host.acl
+    return [*host.missing_tools, *(["acl"] if needs_acl else [])]
+
+
+def _install_command(host: HostResources, package: str) -> str:
+    update = "apt-get update && " if host.package_manager == "apt-get" else ""
+    return f"{update}{host.package_manager} install {package}".strip()
+
+
+def _servers(host: HostResources, needed: HostRequirements) -> list[Finding]:
+    """Report each server that the chosen source cannot provide on this host."""
+    has_apt = host.package_manager == "apt-get"
+    findings = []
+    if needed.servers == "debian" and not has_apt and {"mongodb", "rabbitmq", "collectd"}.intersection(needed.roles):
+        findings.append(Finding(host.name, "servers", "no apt", "conda-forge or system", "canopsis_servers"))
+    if "mongodb" in needed.roles and needed.mongodb_source == "apt" and not has_apt:
+        findings.append(Finding(host.name, "MongoDB", "no apt", "conda-forge, archive or system", "mongodb_source"))
+    if host.runs_conda_forge:
+        return findings
+
+    gets_debian_builds = has_apt and needed.servers != "conda-forge"
+    alternatives = {}
+    if needed.mongodb_source in ("conda-forge", "wheel"):
+        alternatives["mongodb"] = "your own (mongodb_source) or an external one (canopsis_mongodb_url)"
+    if not gets_debian_builds and needed.servers != "system":
+        alternatives["rabbitmq"] = "your own (canopsis_servers: system) or an external one (canopsis_amqp_url)"
+    if not gets_debian_builds:
+        alternatives["collectd"] = "the host's own collectd"
+    if host.machine in MACHINES:
+        subject, have, required = "glibc", _dotted(host.glibc) or "none", f"{_dotted(MIN_GLIBC)} or newer"
+    else:
+        subject, have, required = "processor", host.machine, "x86_64"
+    return findings + [
+        Finding(host.name, subject, have, f"{required} for the bundled {role}, or {alternative}", f"group {role}")
+        for role, alternative in alternatives.items()
+        if role in needed.roles
+    ]
+
+
+def _security(host: HostResources, needed: HostRequirements) -> list[Finding]:
+    """Warn before the first deployment about what firewalld and SELinux need. The roles change neither."""
+    if host.deployed:
+        return []
+    findings = []
+    if host.firewalld and needed.ports:
+        ports = ", ".join(map(str, sorted(needed.ports)))
+        required = f"TCP {ports} open to the hosts that use them: see docs/install.md"
+        findings.append(Finding(host.name, "firewalld", "running", required, "firewall-cmd", "warning"))
+    if host.selinux and not needed.prefix.startswith("/opt/"):
+        required = f"to start at boot: semanage fcontext -a -e /opt {needed.prefix} && restorecon -R {needed.prefix}"
+        findings.append(Finding(host.name, "SELinux", "enforcing", required, "canopsis_prefix", "warning"))
+    return findings
+
+
+def _dotted(version: Iterable[int]) -> str:
+    return ".".join(map(str, version))
+
+
 def _system(found: HostResources, needed: HostRequirements) -> list[Finding]:
     findings = []
-    if found.python < MIN_PYTHON:
-        have, required = (".".join(map(str, version)) for version in (found.python, MIN_PYTHON))
-        findings.append(Finding(found.name, "Python", have, f"{required} or newer", "ansible_python_interpreter"))
-    elif not found.venv:
-        required = "venv: apt-get update && apt-get install python3-venv"
+    needs_own_python = not found.runs_conda_forge
+    if needs_own_python and found.python < MIN_PYTHON:
+        required = f"{_dotted(MIN_PYTHON)} or newer"
+        findings.append(Finding(found.name, "Python", _dotted(found.python), required, "ansible_python_interpreter"))
+    elif needs_own_python and not found.venv:
+        required = f"venv: {_install_command(found, 'python3-venv')}"
         findings.append(Finding(found.name, "Python", "no venv", required, "packages of the host"))
-    if needed.login != "root" and not found.acl:
-        required = (
-            f"setfacl, to hand files from {needed.login} to the site's user: apt-get update && apt-get install acl"
-        )
-        findings.append(Finding(found.name, "acl", "no setfacl", required, "ansible_user"))
-    if "mongodb" in needed.roles and found.machine not in MACHINES:
-        findings.append(Finding(found.name, "processor", found.machine, "x86_64 for mongodb", "group mongodb"))
+    if not (needed.installs_packages and found.package_manager):
+        for package in missing_packages(found, needed):
+            variable = "ansible_user" if package == "acl" else "packages of the host"
+            findings.append(Finding(found.name, package, "not installed", _install_command(found, package), variable))
     if found.open_files < MIN_OPEN_FILES:
         required = f"{MIN_OPEN_FILES} (ulimit -Hn)"
         findings.append(Finding(found.name, "open files", str(found.open_files), required, "limits of the host"))
@@ -177,6 +251,4 @@ def table(rows: Iterable[Mapping[str, Any]]) -> str:
     lines = [(", ".join(names), *cells) for cells, names in hosts.items()]
     head = (*(column.upper() for column in COLUMNS), "")
     widths = [max(len(line[at]) for line in [head, *lines]) for at in range(len(head))]
-    return "\n".join(
-        "  ".join(c.ljust(w) for c, w in zip(line, widths, strict=True)).rstrip() for line in [head, *lines]
-    )
+    return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in [head, *lines])

@@ -10,9 +10,26 @@ SCHEMES = {
     "amqp": ("amqp", 5672, False),
     "amqps": ("amqp", 5671, True),
     "mongodb": ("mongodb", 27017, False),
+    "mongodb+srv": ("mongodb", 27017, True),
 }
 """By URL scheme: the kind of cluster, its default port, and whether it uses TLS."""
-OPTIONS = {"amqp": set(), "mongodb": {"replicaSet", "authSource", "tls"}}
+OPTIONS: dict[str, dict[str, tuple[str, ...]]] = {
+    "amqp": {},
+    "mongodb": {
+        "replicaSet": (),
+        "authSource": (),
+        "tls": (),
+        "ssl": ("true", "false"),
+        # Vendors add these to their URLs. The client always sets them itself.
+        "appName": (),
+        "journal": ("true",),
+        "readPreference": ("primary",),
+        "retryReads": ("true",),
+        "retryWrites": ("true",),
+        "w": ("majority",),
+    },
+}
+"""By kind of cluster, the supported options and their allowed values. An empty tuple allows any value."""
 HIGHEST_PORT = 65535
 ENCODING_HINT = (
     "percent-encode special characters in the credentials: @ is %40, / is %2F, : is %3A, # is %23, ? is %3F, % is %25"
@@ -23,6 +40,7 @@ _URL = re.compile(r"(?P<cluster>[^/?#]*)(?:/(?P<name>[^?#]*))?(?:\?(?P<query>[^#
 def parse(url: str, kind: str) -> dict[str, Any]:
     """Parse the URL of an ``amqp`` or ``mongodb`` cluster into hosts, user, password, name, tls and options.
 
+    For ``mongodb+srv://``, the result also has ``srv``, and its only host is the DNS name to look up.
     ``name`` is the virtual host or database, and may be empty. Raises ValueError. The message never quotes the URL,
     because a password that is not percent-encoded can end up in any part of it.
     """
@@ -38,16 +56,29 @@ def parse(url: str, kind: str) -> dict[str, Any]:
     if at and not (user and password):
         raise ValueError("has a user without a password; use user:password@ or neither")
     options = _options(found["query"] or "", kind)
-    return {
+    tls = options.get("tls", options.get("ssl"))
+    if options.get("ssl", tls) != tls:
+        raise ValueError("has different values for tls and ssl; use only tls")
+    endpoint = {
         "hosts": [
             _address(each, SCHEMES[scheme][1], number) for number, each in enumerate(addresses.split(","), start=1)
         ],
         "user": _decoded(user, "user"),
         "password": _decoded(password, "password"),
         "name": _decoded((found["name"] or "").lstrip("/"), "virtual host" if kind == "amqp" else "database"),
-        "tls": SCHEMES[scheme][2] or options.get("tls") == "true",
+        "tls": SCHEMES[scheme][2] if tls is None else tls == "true",
         "options": options,
     }
+    if scheme != "mongodb+srv":
+        return endpoint
+    if re.search(r"[:,]|^[0-9.]+$", addresses):
+        raise ValueError("has a port, an IP address or several hosts; use one DNS name after mongodb+srv://")
+    if tls not in (None, "true", "false"):
+        raise ValueError("has an unsupported value in its option tls; use true or false")
+    if endpoint["name"] == "admin":
+        # The URL names the database of the users, in which MongoDB allows no change streams.
+        endpoint["name"] = ""
+    return endpoint | {"srv": True}
 
 
 def one_line(text: str) -> bool:
@@ -80,11 +111,16 @@ def _address(text: str, port: int, position: int) -> str:
 
 
 def _options(query: str, kind: str) -> dict[str, str]:
-    options = dict(parse_qsl(query, keep_blank_values=True))
-    if set(options) - OPTIONS[kind]:
+    spellings = {name.lower(): name for name in OPTIONS[kind]}
+    options = {spellings.get(name.lower(), name): value for name, value in parse_qsl(query, keep_blank_values=True)}
+    if options.keys() - OPTIONS[kind].keys():
         allowed = ", ".join(sorted(OPTIONS[kind])) or "none"
         raise ValueError(f"has an option that is not supported (supported: {allowed}); {ENCODING_HINT}")
     wrong = sorted(name for name, value in options.items() if not one_line(value))
     if wrong:
         raise ValueError(f"has a line break, or a leading or trailing space, in its option {wrong[0]}; remove it")
+    for name, value in options.items():
+        allowed_values = OPTIONS[kind][name]
+        if allowed_values and value not in allowed_values:
+            raise ValueError(f"has an unsupported value in its option {name}; use {' or '.join(allowed_values)}")
     return options

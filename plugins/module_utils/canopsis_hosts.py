@@ -11,6 +11,7 @@ from ipaddress import ip_address
 from ansible.module_utils.canopsis_capacity import Finding
 
 BROKER_OF_DEBIAN = {"12": "3.10", "13": "4.0"}
+BROKER_OF_CONDA_FORGE = "4.2"
 IPV4 = 4
 WILDCARD_ADDRESSES = ("0.0.0.0", "::", "*")  # noqa: S104 - compared only
 LAST_MIRRORED = (3, 13)

@@ -39,6 +39,7 @@ SITE = {
     "canopsis_port_base": "int",
     "canopsis_from": "str",
     "canopsis_bundle": "str",
+    "canopsis_servers": "str",
     "canopsis_tls": "bool",
     "canopsis_amqp_url": "str",
     "canopsis_mongodb_url": "str",

@@ -13,7 +13,6 @@ REPLICAS = 3
 """Number of replicas of each quorum queue. This is RabbitMQ's default."""
 
 _FIRST_WITH_FORCED_SHRINK = (3, 12)
-_SHRINK_BY_FORCE = "rabbit_quorum_queue:force_all_queues_shrink_member_to_current_member()"
 
 Queue = tuple[str, str]
 """A RabbitMQ queue, as (virtual host, name)."""
@@ -46,6 +45,14 @@ class Node:
 
 
 @dataclass(frozen=True)
+class KhepriReplica:
+    """One node's copy of Khepri, the metadata store of RabbitMQ 4.2. It responds even if the node cannot boot."""
+
+    members: tuple[str, ...]
+    last_index: int  # The length of its Raft log.
+
+
+@dataclass(frozen=True)
 class QueueReplicas:
     """The RabbitMQ nodes that hold a replica of each queue."""
 
@@ -62,6 +69,8 @@ class Step:
         revive: Restart the node's replicas of ``queues``.
         forget, join, expel: Forget a wiped node, add a node, or remove one.
         grow, shrink: Add replicas of ``queues`` to the node, or remove all its replicas.
+        salvage: Make the node's replicas of ``queues`` their only ones, because they lost their majority.
+        promote, readmit: Make the node the only member of Khepri, or add another surviving member again.
         drop: Delete ``queues`` because their replicas were lost.
     """
 
@@ -73,7 +82,7 @@ class Step:
     def text(self) -> str:
         if self.action == "drop":
             return f"drop {', '.join(name for _, name in self.queues)}, whose copies are lost (through {self.through})"
-        where = {"revive": "on"}.get(self.action, "to")
+        where = {"revive": "on", "salvage": "on"}.get(self.action, "to")
         what = f"{self.action} {len(self.queues)} quorum queues {where}" if self.queues else self.action
         return f"{what} {self.node} (through {self.through})"
 
@@ -277,11 +286,49 @@ def _queues_after_removal(queues: QueueReplicas, target: str, up: Collection[str
     return QueueReplicas({queue: tuple(nodes) for queue, nodes in held.items()}, left.classic)
 
 
+def plan_blank_start(node: str, peer: Node) -> Plan:
+    """Return the plan that makes the cluster of ``peer`` forget ``node``, which has no data and is about to start.
+
+    Khepri would otherwise take the new node for its old member, and mix the two histories.
+    """
+    if node not in peer.members:
+        return Plan()
+    down = sorted(set(peer.members) - set(peer.up))
+    if _has_lost_majority(peer.members, down):
+        return Plan(
+            refusal=f"{node} has no data, and the cluster has no majority without {', '.join(down)}. Start the brokers "
+            "that have data. If too few are left, run playbooks/recover.yml on their hosts, with rabbitmq_lost"
+        )
+    return Plan((Step("forget", node, peer.name),))
+
+
+def plan_khepri_recovery(replicas: Mapping[str, KhepriReplica], lost: Collection[str]) -> Plan:
+    """Return the plan that gives Khepri a majority again if it has none without the ``lost`` nodes.
+
+    ``replicas`` holds the clustered nodes that respond. The survivor with the longest log becomes the leader.
+    """
+    survivors = sorted(set(replicas) - set(lost))
+    if not survivors:
+        return Plan()
+    leader = max(survivors, key=lambda node: replicas[node].last_index)
+    members = replicas[leader].members
+    if not _has_lost_majority(members, lost):
+        return Plan()
+    alive = sorted(set(lost) & set(replicas))
+    if alive:
+        return Plan(refusal=f"{', '.join(alive)} runs in the cluster of {leader}: remove it from rabbitmq_lost")
+    missing = sorted(set(members) - set(lost) - set(survivors))
+    if missing:
+        return Plan(refusal=f"{', '.join(missing)} does not respond: start it, or add it to rabbitmq_lost")
+    readmissions = [Step("readmit", node, leader) for node in survivors if node != leader]
+    return Plan((Step("promote", leader, leader), *readmissions))
+
+
 def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: QueueReplicas | None = None) -> Plan:
     """Return the plan that lets a RabbitMQ cluster continue without nodes that are permanently lost.
 
-    Quorum queues that lost their majority are deleted with their messages; Canopsis declares them again. The plan is
-    rejected if a lost node is still running, or if this RabbitMQ version lets the operator recover those queues.
+    A quorum queue that lost its majority continues on a surviving replica. Without one, or before RabbitMQ 3.12, it is
+    deleted with its messages, and Canopsis declares it again. The plan is rejected if a lost node is still running.
     """
     seed = choose_seed(observed)
     if seed is None:
@@ -289,17 +336,23 @@ def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: QueueRepl
     alive = sorted(set(lost) & set(seed.up))
     if alive:
         return Plan(refusal=f"{', '.join(alive)} runs in the cluster of {seed.name}: take it out with expel")
-    gone = sorted(set(lost) & set(seed.members))
-    dead = tuple(
-        sorted(queue for queue, nodes in (queues or QueueReplicas()).quorum.items() if _has_lost_majority(nodes, gone))
-    )
-    if dead and _release(seed) >= _FIRST_WITH_FORCED_SHRINK:
-        return Plan(
-            refusal=f"{', '.join(name for _, name in dead)} lost most of their copies; what {seed.name} has stays. "
-            f"On its host run rabbitmqctl eval '{_SHRINK_BY_FORCE}.', then this again"
-        )
-    drop = [Step("drop", seed.name, seed.name, dead)] if dead else []
-    return Plan((*drop, *(Step("forget", node, seed.name) for node in gone)))
+    dropped: list[Queue] = []
+    salvaged: dict[str, list[Queue]] = {}
+    stale: set[str] = set()
+    for queue, nodes in sorted((queues or QueueReplicas()).quorum.items()):
+        survivors = sorted(set(nodes) - set(lost))
+        if not _has_lost_majority(nodes, lost):
+            # After Khepri's recovery, the lost nodes are no longer members, but queues still list them.
+            stale.update(set(nodes) & (set(lost) - set(seed.members)))
+        elif survivors and _release(seed) >= _FIRST_WITH_FORCED_SHRINK:
+            salvaged.setdefault(survivors[0], []).append(queue)
+        else:
+            dropped.append(queue)
+    steps = [Step("drop", seed.name, seed.name, tuple(dropped))] if dropped else []
+    steps += [Step("salvage", node, seed.name, tuple(kept)) for node, kept in salvaged.items()]
+    steps += [Step("shrink", node, seed.name) for node in sorted(stale)]
+    steps += [Step("forget", node, seed.name) for node in sorted(set(lost) & set(seed.members))]
+    return Plan(tuple(steps))
 
 
 def _has_lost_majority(nodes: Sequence[str], gone: Collection[str]) -> bool:
@@ -315,7 +368,7 @@ def choose_force_boot_node(seen: Mapping[str, Mapping[str, object]]) -> str:
 
     The node that stopped last has the newest data. ``seen`` holds these keys for each node:
         running: Whether it is running.
-        peers: The nodes that were running when it stopped, or None if it has no data.
+        peers: The nodes that were running when it stopped, or None if it has no data or uses Khepri.
         written: Unix time of its last write.
     """
     if any(facts["running"] for facts in seen.values()):

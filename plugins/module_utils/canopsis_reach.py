@@ -36,7 +36,11 @@ ROOT = (
 )
 FAILED = (
     ROOT,
-    (r"python|interpreter", "Python 3 on the host: apt-get install python3", "ansible_python_interpreter"),
+    (
+        r"python|interpreter",
+        "Python 3 on the host: apt-get install python3, or dnf install python3",
+        "ansible_python_interpreter",
+    ),
     (r"", "a host where Ansible's modules run", "ansible_host"),
 )
 """Known module failures, as (pattern of the error message, advice, inventory variable to change)."""

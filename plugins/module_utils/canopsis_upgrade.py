@@ -363,6 +363,9 @@ def _plan_broker(draft: Plan, hosts: Sequence[Host], *, mirrored: bool) -> None:
     if oldest_offered < current:
         found = f"{_dotted(current)}, offered {_dotted(oldest_offered)}"
         draft.block(lagging_hosts or "inventory", "RabbitMQ", found, _describe_allowed_hops(current))
+    elif lagging_hosts and move_is_unfinished:
+        found = f"an unfinished move to {_dotted(target)}"
+        draft.block(lagging_hosts, "RabbitMQ", found, "the source that the move began with", "canopsis_servers")
     elif lagging_hosts:
         draft.notes.append(
             f"RabbitMQ stays at {_dotted(current)}: {_dotted(target)} is not offered on {lagging_hosts} yet."

@@ -18,7 +18,14 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_capacity import HostRequirements, HostResources, Listener, as_rows, check
+from ansible.module_utils.canopsis_capacity import (
+    HostRequirements,
+    HostResources,
+    Listener,
+    as_rows,
+    check,
+    missing_packages,
+)
 from ansible.module_utils.canopsis_hosts import broker_version
 
 DOCUMENTATION = r"""
@@ -43,6 +50,9 @@ options:
   ports: {description: Ports that must be free or ours, by the variable that sets each., type: dict, default: {}}
   names: {description: Names to resolve., type: list, elements: str, default: []}
   system_mongod: {description: Whether the site uses the mongod in the host's PATH., type: bool, default: false}
+  servers: {description: The source of the servers if the operator chose one., type: str, default: ""}
+  mongodb_source: {description: The source of MongoDB., type: str, default: conda-forge}
+  installs_packages: {description: Whether the deployment installs missing system packages., type: bool, default: false}
   asked_at: {description: The controller's time in seconds since 1970; returned with seen., type: float, default: 0.0}
 author: [Canopsis]
 """
@@ -72,13 +82,21 @@ findings:
   elements: dict
   returned: always
 ansible_facts:
-  description: canopsis_host with memory, nodename, open_files and deployed.
+  description: canopsis_host with memory, nodename, open_files, deployed, servers, ca_bundle and missing_packages.
   type: dict
   returned: always
 """
 
 LISTEN = "0A"
 PROC = Path("/proc")
+OS_RELEASE = Path("/etc/os-release")
+PACKAGE_OF_TOOL = {"tar": "tar", "xargs": "findutils", "flock": "util-linux"}
+CA_BUNDLES = (
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    "/etc/ssl/ca-bundle.pem",
+)
 ARGUMENTS: dict[str, Any] = {
     "name": {"type": "str", "required": True},
     "prefix": {"type": "path", "required": True},
@@ -93,6 +111,9 @@ ARGUMENTS: dict[str, Any] = {
     "ports": {"type": "dict", "default": {}},
     "names": {"type": "list", "elements": "str", "default": []},
     "system_mongod": {"type": "bool", "default": False},
+    "servers": {"type": "str", "default": ""},
+    "mongodb_source": {"type": "str", "default": "conda-forge"},
+    "installs_packages": {"type": "bool", "default": False},
     "asked_at": {"type": "float", "default": 0.0},
 }
 
@@ -183,8 +204,12 @@ def _listener(port: int, owner: str, pid: int | None, prefix: Path, site_user: s
 
 
 def _text(pid: int, name: str) -> str:
+    return _read(PROC / str(pid) / name)
+
+
+def _read(path: Path) -> str:
     try:
-        return (PROC / str(pid) / name).read_text(errors="replace")
+        return path.read_text(errors="replace")
     except OSError:
         return ""
 
@@ -202,6 +227,7 @@ def find(params: dict[str, Any]) -> HostResources:
     status = os.statvfs(nearest(data))
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     ports = {int(port) for port in params["ports"].values()}
+    libc, libc_version = platform.libc_ver()
     return HostResources(
         name=params["name"],
         memory=memory(),
@@ -217,6 +243,12 @@ def find(params: dict[str, Any]) -> HostResources:
         # Debian packages setfacl and Python's venv separately.
         acl=bool(shutil.which("setfacl")),
         venv=bool(find_spec("venv") and find_spec("ensurepip")),
+        glibc=tuple(map(int, libc_version.split(".")[:2])) if libc == "glibc" else (),
+        package_manager=next(filter(shutil.which, ("apt-get", "dnf")), ""),
+        missing_tools=tuple(package for tool, package in PACKAGE_OF_TOOL.items() if not shutil.which(tool)),
+        selinux=_read(Path("/sys/fs/selinux/enforce")).strip() == "1",
+        firewalld=any(_read(process / "comm") == "firewalld\n" for process in PROC.glob("[0-9]*")),
+        deployed=(Path(params["prefix"]) / "opt/canopsis/current/bin/python").exists(),
     )
 
 
@@ -230,19 +262,31 @@ def resolve(name: str) -> list[str]:
 
 def system() -> str:
     """Return name and version of the distribution, like ``debian 12``."""
-    try:
-        found = platform.freedesktop_os_release()
-    except OSError:
-        return platform.system()
-    return f"{found['ID']} {found.get('VERSION_ID', '')}".strip()
+    # Python 3.9 has no platform.freedesktop_os_release.
+    fields = dict(re.findall(r"(?m)^(\w+)=[\"']?([^\"'\n]*)", _read(OS_RELEASE)))
+    return f"{fields.get('ID', platform.system())} {fields.get('VERSION_ID', '')}".strip()
+
+
+def existing_servers(prefix: Path) -> str:
+    """Return the source of the servers in ``prefix``, or '' for a blank host. packages/lib/servers.sh does the same."""
+    for package in ("rabbitmq-server", "erlang", "mongodb", "collectd"):
+        if record := _read(prefix / f"var/lib/packages/{package}.info"):
+            return "".join(re.findall(r"(?m)^servers (.+)", record)) or "debian"
+    flags = "".join(_read(prefix / f"var/lib/rabbitmq/mnesia/{node}-feature_flags") for node in nodes(prefix))
+    return "debian" if flags and "rabbitmq_4.2.0" not in flags else ""
 
 
 def broker(module: AnsibleModule) -> str:
-    """Return the RabbitMQ series that this host has or would install, or '' if it is not a broker."""
+    """Return the RabbitMQ series that this host has or would get from apt, or '' if it is not a broker."""
     if "rabbitmq" not in module.params["roles"]:
         return ""
-    link = Path(module.params["prefix"]) / "opt/rabbitmq-server/current"
-    installed = str(link.readlink()) if link.is_symlink() else ""
+    prefix = Path(module.params["prefix"])
+    link = prefix / "opt/rabbitmq-server/current"
+    # build-install.sh installs the default broker before it knows the variables. One that never ran can be replaced.
+    is_replaceable = existing_servers(prefix) == "conda-forge" and not nodes(prefix)
+    installed = str(link.readlink()) if link.is_symlink() and not is_replaceable else ""
+    if not installed and nodes(prefix) and existing_servers(prefix) != "debian":
+        return ""
     apt = module.get_bin_path("apt-cache")
     policy = module.run_command([apt, "policy", "rabbitmq-server"])[1] if apt and not installed else ""
     version: str = broker_version(installed, policy, system())
@@ -328,12 +372,20 @@ def main() -> None:
         memory_mb=params["memory_mb"],
         login=params["login"] or os.environ.get("SUDO_USER", "root"),
         ports={int(port): variable for variable, port in params["ports"].items()},
+        prefix=params["prefix"],
+        servers=params["servers"],
+        mongodb_source=params["mongodb_source"],
+        installs_packages=params["installs_packages"],
     )
+    needs_debian_broker = "rabbitmq" in needed.roles and not found.runs_conda_forge
     host = {
         "memory": found.memory,
         "nodename": platform.node(),
         "open_files": found.open_files,
-        "deployed": (Path(params["prefix"]) / "opt/canopsis/current/bin/python").exists(),
+        "deployed": found.deployed,
+        "servers": existing_servers(Path(params["prefix"])) or ("debian" if needs_debian_broker else ""),
+        "ca_bundle": next(filter(os.path.exists, CA_BUNDLES), CA_BUNDLES[0]),
+        "missing_packages": missing_packages(found, needed),
     }
     findings = as_rows(check(found, needed))
     module.exit_json(

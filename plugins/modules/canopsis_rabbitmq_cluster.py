@@ -6,13 +6,14 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.canopsis_rabbitmq_cluster import (
+    KhepriReplica,
     Node,
     Plan,
     Queue,
@@ -21,6 +22,8 @@ from ansible.module_utils.canopsis_rabbitmq_cluster import (
     choose_seed,
     find_stopped_replicas,
     plan,
+    plan_blank_start,
+    plan_khepri_recovery,
     plan_loss,
     plan_removal,
     plan_replica_growth,
@@ -46,9 +49,11 @@ options:
   lost: {description: Nodes that never come back; nothing joins then., type: list, elements: str, default: []}
   data: {description: Folder of the nodes' data; for the state seen., type: path, default: ''}
   state:
-    description: C(seen) only waits for the node on this host and reports whether it runs and when it stopped.
+    description:
+      - C(seen) only waits for the node on this host and reports whether it runs and when it stopped.
+      - C(blank) makes the cluster forget the node on this host, which has no data and is not started yet.
     type: str
-    choices: [joined, seen]
+    choices: [joined, seen, blank]
     default: joined
   timeout: {description: Seconds to wait for a node., type: float, default: 240}
 author: [Canopsis]
@@ -92,7 +97,7 @@ ARGUMENTS: dict[str, Any] = {
     "expelled": _NAMES,
     "lost": _NAMES,
     "data": {"type": "path", "default": ""},
-    "state": {"type": "str", "choices": ["joined", "seen"], "default": "joined"},
+    "state": {"type": "str", "choices": ["joined", "seen", "blank"], "default": "joined"},
     "timeout": {"type": "float", "default": 240},
 }
 COMMAND_SECONDS = 180.0
@@ -121,6 +126,17 @@ _REVIVE = """
   ra:restart_server(quorum_queues, {element(1, amqqueue:get_pid(Q)), node()}) end || {V, N} <- %s]
 """
 _RECOUNT = "[catch rabbit_quorum_queue:repair_amqqueue_nodes(V, N) || {V, N} <- %s]"
+_SALVAGE = "[ok = rabbit_quorum_queue:force_shrink_member_to_current_member(V, N) || {V, N} <- %s]"
+# Returns [members, last index] of the node's Khepri replica. This needs no leader.
+_KHEPRI_REPLICA = """
+begin Id = {rabbitmq_metadata, node()}, {ok, Members, _} = ra:members({local, Id}),
+  [[N || {_, N} <- Members], maps:get(last_index, ra:key_metrics(Id))] end
+"""
+_PROMOTE = "rabbit_khepri:force_shrink_member_to_current_member()"
+_READMIT = """
+ok = rabbit_khepri:fence(60000),
+{ok, _, _} = ra:add_member({rabbitmq_metadata, node()}, {rabbitmq_metadata, binary_to_atom(%s)}, 60000)
+"""
 _USERS = "[element(2, U) || U <- rabbit_auth_backend_internal:all_users()]"
 
 
@@ -161,8 +177,18 @@ class Cluster:
 
     def evaluate(self, node: str, expression: str) -> Any:  # noqa: ANN401 - any JSON value
         """Evaluate an Erlang expression on ``node`` and return its value. Raises RefusedError."""
-        output = self.run_checked("rabbitmqctl", node, "eval", "--formatter", "json", f"{expression}.")
-        return json.loads(output[output.index("{") :])["value"]
+        # The node encodes the value, because the formatter of rabbitmqctl 4.2 joins nested lists into one string.
+        encoded = f"iolist_to_binary(rabbit_json:encode({expression}))."
+        output = self.run_checked("rabbitmqctl", node, "eval", "--formatter", "json", encoded)
+        return json.loads(json.loads(output[output.index("{") :])["value"])
+
+    def khepri_replica(self, node: str) -> KhepriReplica | None:
+        """Return a node's Khepri replica, or None if the node is down, is standalone or uses Mnesia."""
+        try:
+            members, last_index = self.evaluate(node, _KHEPRI_REPLICA)
+        except RefusedError:
+            return None
+        return KhepriReplica(tuple(members), last_index) if len(members) > 1 else None
 
     def status(self, name: str) -> dict[str, Any] | None:
         """Return a node's ``cluster_status`` output, or None if it is not running."""
@@ -218,14 +244,16 @@ class Cluster:
         if late:
             raise RefusedError(
                 f"{', '.join(late)} did not come up in {self.params['timeout']:g} s: see var/log/rabbitmq/ there. "
-                "If all brokers were down and each waits for another, run playbooks/recover.yml"
+                "If all brokers were down and each waits for another, run playbooks/recover.yml. "
+                "If half of them or more are gone for good, give it their names in rabbitmq_lost"
             )
         return [found[name] for name in self.params["nodes"]]
 
     def _has_unknown_down_node(self, found: dict[str, Node]) -> bool:
-        """Return whether some node is down and no other node lists it as a cluster member."""
+        """Return whether some node is down but not lost, and no other node lists it as a cluster member."""
         members = {each for node in found.values() for each in node.members}
-        return any(not node.running and node.name not in members for node in found.values())
+        expected = members | set(self.params["lost"])
+        return any(not node.running and node.name not in expected for node in found.values())
 
     def apply(self, steps: tuple[Step, ...]) -> None:
         """Apply the steps of a plan, and wait until each takes effect. Raises RefusedError."""
@@ -245,12 +273,24 @@ class Cluster:
             "shrink": self._shrink,
             "expel": self._expel,
             "drop": self._drop,
+            "salvage": self._salvage,
+            "promote": self._promote,
+            "readmit": self._readmit,
         }
         for step in steps:
             acts[step.action](step)
 
     def _revive(self, step: Step) -> None:
         self.run("rabbitmqctl", step.node, "eval", f"{_REVIVE % _pairs(step.queues)}.")
+
+    def _salvage(self, step: Step) -> None:
+        self.run_checked("rabbitmqctl", step.node, "eval", f"{_SALVAGE % _pairs(step.queues)}.")
+
+    def _promote(self, step: Step) -> None:
+        self.run_checked("rabbitmqctl", step.node, "eval", f"{_PROMOTE}.")
+
+    def _readmit(self, step: Step) -> None:
+        self.run_checked("rabbitmqctl", step.through, "eval", f"{_READMIT % _binary(step.node)}.")
 
     def _forget(self, step: Step) -> None:
         self.run("rabbitmqctl", step.node, "stop_app")
@@ -259,7 +299,11 @@ class Cluster:
         self.run_checked("rabbitmqctl", step.through, "forget_cluster_node", step.node)
 
     def _join(self, step: Step) -> None:
-        for arguments in (("stop_app",), ("reset",), ("join_cluster", step.through), ("start_app",)):
+        # With Khepri, join_cluster resets the node itself. After a separate reset, RabbitMQ 4.2.5 deletes Khepri's open
+        # files while it joins. The node then works until its next start, when it comes up blank.
+        (uses_khepri,) = self.evaluate(step.through, "[rabbit_feature_flags:is_enabled(khepri_db)]")
+        preparation = [] if uses_khepri else [("stop_app",), ("reset",)]
+        for arguments in (*preparation, ("join_cluster", step.through), ("start_app",)):
             self.run_checked("rabbitmqctl", step.node, *arguments)
         if not await_true(lambda: self._is_up(step), self.params["timeout"], PAUSE):
             raise RefusedError(f"{step.node} joined {step.through} and does not run; see var/log/rabbitmq/ there")
@@ -347,18 +391,32 @@ def run(module: AnsibleModule) -> dict[str, Any]:
     cluster = Cluster(module.params)
     if module.params["state"] == "seen":
         return {"changed": False, "steps": [], "notes": [], "seen": seen(cluster)}
-    wanted = _make_plan(cluster)
-    if wanted.refusal:
-        raise RefusedError(wanted.refusal)
-    if not module.check_mode:
+    lines: list[str] = []
+    notes: list[str] = []
+    for wanted in _make_plans(cluster):
+        if wanted.refusal:
+            raise RefusedError(wanted.refusal)
+        lines += [step.text() for step in wanted.steps]
+        notes += wanted.notes
+        if module.check_mode and wanted.steps:
+            break
         cluster.apply(wanted.steps)
-    lines = [step.text() for step in wanted.steps]
     diff = {"before": "", "after": "".join(f"{line}\n" for line in lines)}
-    return {"changed": bool(lines), "steps": lines, "notes": list(wanted.notes), "diff": diff}
+    return {"changed": bool(lines), "steps": lines, "notes": notes, "diff": diff}
+
+
+def _make_plans(cluster: Cluster) -> Iterator[Plan]:
+    """Yield the plans in order. A plan can be made only after the one before it was applied."""
+    if cluster.params["lost"]:
+        replicas = {node: replica for node in cluster.params["nodes"] if (replica := cluster.khepri_replica(node))}
+        yield plan_khepri_recovery(replicas, cluster.params["lost"])
+    yield _make_plan(cluster)
 
 
 def _make_plan(cluster: Cluster) -> Plan:
     params = cluster.params
+    if params["state"] == "blank":
+        return _plan_blank_start(cluster)
     if params["expelled"]:
         return _removals(cluster)
     observed = cluster.observe_all()
@@ -367,6 +425,20 @@ def _make_plan(cluster: Cluster) -> Plan:
     if params["lost"]:
         return plan_loss(observed, params["lost"], queues)
     return plan(params["name"], observed, params["reset"], queues)
+
+
+def _plan_blank_start(cluster: Cluster) -> Plan:
+    params = cluster.params
+    local, awaited = params["local"], params["awaited"]
+    if not await_true(lambda: all(cluster.status(node) for node in awaited), params["timeout"], PAUSE):
+        raise RefusedError(
+            f"{local} has no data, and must wait until {', '.join(awaited)} run: see var/log/rabbitmq/ there. "
+            "If they are not a majority, run playbooks/recover.yml on their hosts, with rabbitmq_lost"
+        )
+    for name in params["nodes"]:
+        if name != local and not (peer := cluster.observe(name)[name]).is_standalone:
+            return plan_blank_start(local, peer)
+    return Plan()
 
 
 def _removals(cluster: Cluster) -> Plan:
@@ -380,7 +452,11 @@ def _removals(cluster: Cluster) -> Plan:
 def seen(cluster: Cluster) -> dict[str, Any]:
     """Wait for the local node. Return whether it runs, its peers at its last shutdown, and its last write time."""
     local, folder = cluster.params["local"], Path(cluster.params["data"], cluster.params["local"])
-    running = await_true(lambda: cluster.status(local) is not None, cluster.params["timeout"], PAUSE)
+    await_true(lambda: bool(cluster.status(local) or cluster.khepri_replica(local)), cluster.params["timeout"], PAUSE)
+    running = cluster.status(local) is not None
+    if cluster.khepri_replica(local):
+        # Khepri has no force_boot. It boots as soon as a majority runs, whichever node stopped last.
+        return {"running": running, "peers": None, "written": 0.0}
     peers_file = folder / "nodes_running_at_shutdown"
     peers = re.findall(r"[\w-]+@[\w.-]+", peers_file.read_text()) if peers_file.exists() else None
     written = max((path.stat().st_mtime for path in folder.glob("*.DCD")), default=0.0)

@@ -143,8 +143,9 @@ def copy_checkout(target: Path) -> Path:
 
 def change(checkout: Path, package: str):
     """Make ``package`` of a copied checkout build other files than before."""
-    control = checkout / "packages" / package / "control"
-    control.write_text(control.read_text().replace("\nbuild() {\n", '\nbuild() {\n    echo again >>"$STAGE/changed"\n'))
+    for control in (checkout / "packages" / package).glob("control*"):
+        text = control.read_text()
+        control.write_text(text.replace("\nbuild() {\n", '\nbuild() {\n    echo again >>"$STAGE/changed"\n'))
 
 
 def change_comment(checkout: Path, package: str):

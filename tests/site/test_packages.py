@@ -79,11 +79,11 @@ def test_every_package_runs_from_its_install_path(full):
     assert "db version v8.0" in full.tool("opt/mongodb/current/bin/mongod", "--version")
     assert "collectd" in full.tool("opt/collectd/current/sbin/collectd", "-h")
     assert full.tool("opt/controller/current/bin/ansible-playbook", "--version").startswith(
-        "ansible-playbook [core 2.19"
+        ("ansible-playbook [core 2.19", "ansible-playbook [core 2.21")
     )
     assert "usage: canopsis" in full.tool("bin/canopsis", "--help")
     root = full.tool("opt/erlang/current/bin/erl", "-noshell", "-eval", "io:format(code:root_dir()),halt().")
-    assert Path(root) == (full.prefix / "opt/erlang/current").resolve()
+    assert Path(root).is_relative_to((full.prefix / "opt/erlang/current").resolve())
 
 
 @pytest.mark.parametrize(("kernel", "kept"), [("6.12.57+deb13-amd64", 0), ("6.19.0", 1), ("7.0.0-30-generic", 1)])
@@ -175,6 +175,27 @@ def test_the_packaged_broker_starts_and_frees_all_its_ports_when_stopped(full, t
         with socket.socket() as probe:
             assert probe.connect_ex(("127.0.0.1", port)) != 0, port
     shutil.rmtree(full.prefix / "var/lib/rabbitmq", ignore_errors=True)
+
+
+def test_a_prefix_keeps_the_servers_of_debian_until_it_is_asked_to_move(small):
+    small.do("install", "rabbitmq-server", "--servers", "debian")
+    debian_release = small.current("rabbitmq-server")
+    small.do("update")
+    assert small.current("rabbitmq-server") == debian_release
+    small.do("update", "--servers", "conda-forge")
+    small.do("install", "rabbitmq-server")
+    assert small.current("rabbitmq-server").startswith("4.2.")
+
+
+def test_the_broker_of_the_host_is_copied_into_the_prefix(small):
+    host = Builder(small.checkout, small.prefix.with_name("host"), small.source)
+    host.do("install", "rabbitmq-server", "--servers", "debian")
+    version = host.current("rabbitmq-server").partition("-")[0]
+    path = f"{host.prefix}/opt/erlang/current/bin:{host.prefix}/opt/rabbitmq-server/current/server/sbin:/usr/bin:/bin"
+    Builder(small.checkout, small.prefix, env={"PATH": path}).do("install", "rabbitmq-server", "--servers", "system")
+    shutil.rmtree(host.prefix)
+    assert small.current("rabbitmq-server").startswith(f"{version}-")
+    assert small.tool("bin/rabbitmqctl", "version").strip() == version
 
 
 def test_remove_leaves_no_trace(small):
@@ -315,7 +336,7 @@ def _spoil(source: Path, target: Path, pattern: str) -> tuple[Path, str]:
 def test_a_bundle_file_with_a_wrong_checksum_is_rejected_by_name(small, tmp_path):
     """One wrong byte in a bundle: the error names the file and the bundle, the prefix stays as it was."""
     assert small.source is not None
-    damaged, name = _spoil(small.source, tmp_path / "damaged", "collectd-core_*.deb")
+    damaged, name = _spoil(small.source, tmp_path / "damaged", "pinned/collectd-core_*.deb")
     small.do("install", "collectd-libs")
     before = tree(small.prefix)
     output = Builder(small.checkout, small.prefix, damaged).fails("install", "collectd")
@@ -338,8 +359,8 @@ def test_one_damaged_file_prevents_installing_any_package_of_the_run(small, tmp_
 
 
 def test_a_file_of_conda_forge_that_is_not_the_pinned_one_is_refused(small):
-    control = small.checkout / "packages/mongodb/control"
-    text, changed = re.subn(r"(libgcc-\S+) [0-9a-f]{4}", r"\1 0000", control.read_text())
+    control = small.checkout / "packages/mongodb/conda-forge.lock"
+    text, changed = re.subn(r"(libgcc-\S+)#[0-9a-f]{4}", r"\1#0000", control.read_text())
     assert changed == 1
     control.write_text(text)
     assert "does not have the SHA-256" in Builder(small.checkout, small.prefix).fails("install", "mongodb")
@@ -457,7 +478,7 @@ def test_a_cached_download_is_fetched_again_only_if_it_is_corrupt(small):
     online = Builder(small.checkout, small.prefix)
     online.do("fetch", "collectd")
     assert "fetched" not in online.do("fetch", "collectd")
-    (deb,) = (small.prefix / "var/cache/packages").glob("collectd-core_*.deb")
+    (deb,) = (small.prefix / "var/cache/packages").glob("pinned/collectd-core_*.deb")
     deb.write_bytes(deb.read_bytes()[:1000])
     assert "fetched   collectd" in online.do("install", "collectd")
     assert deb.stat().st_size > 1000
@@ -466,7 +487,7 @@ def test_a_cached_download_is_fetched_again_only_if_it_is_corrupt(small):
 def test_unavailable_package_sources_are_reported(small, tmp_path):
     """Without apt sources or a package index the error says so, and shows no address."""
     apt = Builder(small.checkout, small.prefix, None, (), {"APT_CONFIG": str(_no_sources(tmp_path))})
-    assert "apt sources do not offer" in apt.fails("install", "collectd")
+    assert "apt sources do not offer" in apt.fails("install", "collectd", "--servers", "debian")
     output = Builder(small.checkout, small.prefix, None, (), NOWHERE).fails("install", "controller")
     assert "controller: pip could not fetch" in output
     assert "127.0.0.1" not in output
@@ -549,6 +570,7 @@ def test_concurrent_runs_build_each_package_once(small):
         (("install", "mongo"), "no package mongo; available: mongodb"),
         (("install", "lib"), "no package lib"),
         (("install", "--form", "x"), "unknown option --form"),
+        (("install", "--servers", "apt"), "--servers apt: choose conda-forge, debian or system"),
         (("install", "--from"), "--from needs a value"),
         (("update", "--back"), "name the package"),
     ],
@@ -572,7 +594,7 @@ def test_all_missing_host_prerequisites_are_reported_together(scratch, checkout)
     env = {"CANOPSIS_PORT_BASE": str(PORTS[0]), "PATH": str(tools), "APT_CONFIG": str(_no_sources(place))}
     lacking = Builder(checkout, place / "site", None, _as_user(place), env)
     with socket.create_server(("127.0.0.1", PORTS[1])):
-        output = lacking.fails()
+        output = lacking.fails("--servers", "debian")
         assert "no apt-get" not in output
         assert "apt has no package sources" in output
         assert "apt-get install python3" in output

@@ -41,7 +41,7 @@ def shell_files():
     """Return the shell scripts, whatever their extension. Templates are excluded."""
     others = (name for name in files() if not name.endswith((".j2", ".md")))
     scripts = {name for name in others if _SHEBANG.match((ROOT / name).open("rb").readline(200))}
-    return sorted(scripts | {*files("*.sh", "packages/*/control")})
+    return sorted(scripts | {*files("*.sh", "packages/*/control*")})
 
 
 def run(*command):

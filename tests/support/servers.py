@@ -72,6 +72,7 @@ default_vhost = canopsis
 log.file.level = warning
 vm_memory_high_watermark.absolute = 2GB
 disk_free_limit.absolute = 100MB
+max_message_size = 134217728
 """
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import shutil
 import signal
@@ -78,6 +79,31 @@ def test_a_download_without_a_network_says_what_to_do(tools):
     assert "Traceback" not in done.stderr
     assert "secret" not in done.stderr
     assert list(tools.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("reused", "mirror", "archive", "succeeds"),
+    [
+        ("good", None, None, True),
+        ("damaged", "good", None, True),
+        (None, None, "good", True),
+        ("damaged", None, "damaged", False),
+    ],
+)
+def test_a_pinned_file_is_verified_wherever_it_comes_from(tools, tmp_path, reused, mirror, archive, succeeds):
+    (tmp_path / "var/cache/packages/pinned").mkdir(parents=True)
+    for name, content in {"var/cache/packages/pinned/a.deb": reused, "a.deb": mirror, "archive": archive}.items():
+        if content:
+            (tmp_path / name).write_text(content)
+    download = f"download_pinned {hashlib.sha256(b'good').hexdigest()} file://{tmp_path}/{{a.deb,archive}}"
+    done = bash(tools, f"NAME=a CANOPSIS_REUSE_DOWNLOADS=/none:{tmp_path}; open_work; {download}")
+    assert [path.read_text() for path in tools.rglob("a.deb")] == (["good"] if succeeds else [])
+    assert ("does not have the SHA-256" in done.stderr) is not succeeds
+
+
+def test_a_host_with_dnf_is_given_its_own_package_names(tools):
+    put(tools, "dnf", "")
+    assert bash(tools, f"PATH={tools} how_to_get git libatomic1").stdout.endswith("dnf install git libatomic\n")
 
 
 def test_unreachable_apt_sources_are_reported_as_unreachable(tools):

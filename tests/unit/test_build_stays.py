@@ -9,7 +9,8 @@ from tests.support.checkout import ROOT
 
 SCRIPT = """
 set -euo pipefail
-for part in common files distribution package; do . "$HERE/packages/lib/$part.sh"; done
+for part in common files distribution conda package; do . "$HERE/packages/lib/$part.sh"; done
+SERVERS=$3 VERB=$4
 load_recipe "$1"
 mkdir -p "$(cache_folder)"
 printf 'version %s\\nrecipe %s\\n' "$2" "$RECIPE" >"$(sources_file "$1")"
@@ -17,9 +18,9 @@ must_stay && echo stays || echo goes
 """
 
 
-def assert_upgrade_outcome(tmp_path, package, after, outcome):
+def assert_upgrade_outcome(tmp_path, package, after, outcome, servers="debian", verb="install"):
     env = {"PATH": "/usr/bin:/bin", "HERE": str(ROOT), "PREFIX": str(tmp_path), "HOST_KIND": "debian-13-x86_64"}
-    argv = ["bash", "-c", SCRIPT, "-", package, after]
+    argv = ["bash", "-c", SCRIPT, "-", package, after, servers, verb]
     done = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout.split()[-1]) == (0, outcome), done.stderr
     assert ("docs/upgrade.md" in done.stderr) is (outcome == "stays")
@@ -45,6 +46,23 @@ def test_broker_is_not_upgraded_along_an_unsupported_path(tmp_path, package, bef
     if data:
         (tmp_path / "var/lib/rabbitmq/mnesia").mkdir(parents=True)
     assert_upgrade_outcome(tmp_path, package, after, outcome)
+
+
+@pytest.mark.parametrize(
+    ("record", "servers", "verb", "outcome"),
+    [
+        ("version 3.10.8", "conda-forge", "update", "stays"),
+        ("version 4.0.5", "conda-forge", "install", "stays"),
+        ("version 4.0.5", "conda-forge", "update", "goes"),
+        ("version 4.2.4\nservers conda-forge", "conda-forge", "install", "goes"),
+        ("version 4.2.5\nservers conda-forge", "debian", "update", "stays"),
+    ],
+)
+def test_a_broker_with_data_changes_its_source_only_in_a_supported_update(tmp_path, record, servers, verb, outcome):
+    for folder in ("packages", "rabbitmq/mnesia"):
+        (tmp_path / "var/lib" / folder).mkdir(parents=True)
+    (tmp_path / "var/lib/packages/rabbitmq-server.info").write_text(f"{record}\n")
+    assert_upgrade_outcome(tmp_path, "rabbitmq-server", "4.2.5", outcome, servers=servers, verb=verb)
 
 
 @pytest.mark.parametrize(

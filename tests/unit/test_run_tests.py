@@ -48,6 +48,7 @@ SCRATCH_TESTS = {
 def scratch(tmp_path):
     """A small checkout without a repository, with the script, tests of each size and this run's Python environment."""
     shutil.copytree(ROOT / "tests/support/runner", tmp_path / "tests/support/runner")
+    shutil.copytree(ROOT / "packages/lib", tmp_path / "packages/lib")
     for name in ("run-tests.sh", "tests/conftest.py", "tests/support/checkout.py", "pyproject.toml", ".gitignore"):
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/support/server_pool.py").touch()

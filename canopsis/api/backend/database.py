@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Concatenate, ParamSpec, TypeVar
 
-from pymongo.errors import ServerSelectionTimeoutError
+from pymongo.errors import ConfigurationError, ServerSelectionTimeoutError
 
 from canopsis.api.backend.circuit_breaker import CircuitBreaker
 from canopsis.core.health import Server
@@ -45,8 +45,8 @@ class MongoDatabase:
         try:
             result = function(self._opened(), *args, **kwargs)
         except StoreError as error:
-            # A slow query is not an outage. Only a failure to find a primary trips the breaker.
-            if isinstance(error.__cause__, ServerSelectionTimeoutError):
+            # A slow query is not an outage. Only a failure to find a primary or its SRV records trips the breaker.
+            if isinstance(error.__cause__, ServerSelectionTimeoutError | ConfigurationError):
                 self._breaker.trip(str(error))
             raise
         self._breaker.reset()

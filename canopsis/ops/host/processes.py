@@ -11,6 +11,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from canopsis.pidfd import pidfd_open, pidfd_send_signal
+
 PROC = Path("/proc")
 
 
@@ -112,14 +114,14 @@ def await_end(pid: int, timeout: float) -> bool:
 
 def _open_pidfd(pid: int) -> int | None:
     try:
-        return os.pidfd_open(pid)
+        return pidfd_open(pid)
     except ProcessLookupError:
         return None
 
 
 def _send(descriptor: int, signal_number: signal.Signals) -> None:
     try:
-        signal.pidfd_send_signal(descriptor, signal_number)
+        pidfd_send_signal(descriptor, signal_number)
     except ProcessLookupError:
         return
 

@@ -139,7 +139,7 @@ _CLOSED_CLIENT = "after close"
 def connect(settings: StoreSettings) -> MongoClient[Document]:
     """Return a MongoDB client that connects on first use. Create it after any fork, and close it when done.
 
-    Raises StoreError if a TLS file cannot be read.
+    Raises StoreError if a TLS file cannot be read, or if the SRV records cannot be looked up.
     """
     options: dict[str, Any] = {
         "replicaSet": None if settings.sharded else settings.replica_set,
@@ -163,7 +163,7 @@ def connect(settings: StoreSettings) -> MongoClient[Document]:
         options |= {"tls": True} | {name: path for name, path in files.items() if path}
     addresses = [f"{host}:{port}" for host, port in settings.hosts]
     try:
-        return MongoClient(addresses, **options)
+        return _connect_by_srv(settings, options) if settings.srv else MongoClient(addresses, **options)
     except (OSError, ConfigurationError) as error:
         if not settings.tls:
             raise
@@ -171,6 +171,20 @@ def connect(settings: StoreSettings) -> MongoClient[Document]:
         raise StoreError(
             f"{', '.join(addresses)}: cannot use {used} for TLS: {error}; check the files and their permissions"
         ) from error
+
+
+def _connect_by_srv(settings: StoreSettings, options: dict[str, Any]) -> MongoClient[Document]:
+    name = settings.hosts[0][0]
+    # Connect now: a lookup on first use is not thread-safe, and its failure would look like a bug in that operation.
+    options = options | {"tls": settings.tls, "connect": True}
+    # The name's TXT record may give these two.
+    del options["replicaSet"]
+    if options.get("authSource") == "admin":
+        del options["authSource"]
+    try:
+        return MongoClient(f"mongodb+srv://{name}/", **options)
+    except ConfigurationError as error:
+        raise StoreError(f"cannot look up the database {name} (hosts in etc/storage.conf): {error}") from error
 
 
 @contextmanager

@@ -32,6 +32,9 @@ class StoreSettings:
     tls: Tls = False
     ca_file: CaFile = ""
     certificate_key_file: Annotated[str, setting("Client certificate and its private key, in one file.")] = ""
+    srv: Annotated[
+        bool, setting("`hosts` is one DNS name, as in `mongodb+srv://`. Its port and `replica_set` are ignored.")
+    ] = False
 
 
 MIN_RETENTION = {"resolved_alarms": DAY, "metric_names": DAY, "report_days": 400 * DAY, "sla_history": 400 * DAY}

@@ -2,6 +2,7 @@
 canopsis:
   vars:
     test_release: trixie
+    canopsis_servers: debian
   children:
     mongodb:
       hosts: &hosts

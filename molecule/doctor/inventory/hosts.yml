@@ -1,5 +1,8 @@
 ---
 canopsis:
+  vars:
+    # Only Mnesia leaves a cluster split, which one test needs.
+    canopsis_servers: debian
   children:
     mongodb:
       hosts: &hosts

@@ -1,5 +1,7 @@
 ---
 canopsis:
+  vars:
+    canopsis_servers: conda-forge
   children:
     mongodb:
       hosts: &hosts

@@ -1,6 +1,8 @@
 ---
 # Databases of two Debian releases; a cluster of brokers of the older one; engines and web server on the newer one.
 canopsis:
+  vars:
+    canopsis_servers: debian
   children:
     mongodb:
       hosts:

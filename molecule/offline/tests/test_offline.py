@@ -87,8 +87,7 @@ def lose(pattern: str) -> Callable[[Path], str]:
 def belong_elsewhere(folder: Path) -> str:
     """Mark the bundle as built for another release, and return the expected error."""
     for path in folder.glob("*.sources"):
-        name, _, kind = path.name.partition(".")
-        path.rename(folder / f"{name}.{kind.replace('debian-12', 'debian-99')}")
+        path.rename(folder / f"{path.name.partition('.')[0]}.debian-99-x86_64.sources")
     return "is for debian-99-x86_64, this host is debian-12-x86_64"
 
 

@@ -109,6 +109,21 @@ def test_brokers_boot_without_the_one_that_stopped_last(hosts: dict[str, Any]) -
     site.eventually(lambda: site.alarms(second, "stranded"), 300)
 
 
+def test_the_last_broker_keeps_its_messages_after_the_others_lose_their_data(hosts: dict[str, Any]) -> None:
+    for host in hosts.values():
+        site.service(host, "engine-worker", "stop")
+    site.send(hosts["site1"], 300, "salvaged")
+    for name in ("site2", "site3"):
+        site.service(hosts[name], "rabbitmq-server", "stop")
+        assert hosts[name].run(f"rm -rf {site.PREFIX}/var/lib/rabbitmq/mnesia").rc == 0
+    assert "rabbitmq_lost" in plays.refuse("playbooks/rabbitmq.yml")
+    lost = '{"rabbitmq_lost": ["rabbit@site2", "rabbit@site3"]}'
+    plays.succeed("playbooks/recover.yml", *CONFIRM, "--limit", "site1", "-e", lost)
+    plays.succeed("site.yml")
+    site.eventually(lambda: site.alarms(hosts["site2"], "salvaged"), 300)
+    assert replicas(hosts["site1"]) == {frozenset(ALL)}
+
+
 def test_the_replica_set_is_recovered_after_losing_its_majority(hosts: dict[str, Any], secret: str) -> None:
     site.send(hosts["site1"], 50, "left")
     site.eventually(lambda: site.alarms(hosts["site1"], "left"), 50)

@@ -13,6 +13,7 @@ environment_bring: >-
 environment_build: "{{ (environment_prefix ~ '/var/lib/source' if environment_bring else environment_source) ~ '/build-install.sh' }}"
 environment_bundle: "{{ canopsis_bundle | default('') }}"
 environment_from: "{{ canopsis_from | default(environment_prefix ~ '/var/cache/bundle.tar' if environment_bundle else '') }}"
+environment_servers: "{{ canopsis_servers | default(preflight_site_servers | default(''), true) }}"
 environment_own_packages: ""
 environment_packages: >-
   {{ (['mongodb'] if 'mongodb' in group_names and mongodb_source | default('conda-forge') in ['conda-forge', 'wheel'] else [])

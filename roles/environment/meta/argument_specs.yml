@@ -13,6 +13,10 @@ argument_specs:
       environment_build: {type: path, description: "Path of build-install.sh on the host."}
       environment_bundle: {type: path, description: A bundle on the controller that is copied to the host; for hosts without a network.}
       environment_from: {type: str, description: "A bundle on the host to install from; empty: download the packages."}
+      environment_servers:
+        type: str
+        choices: ["", conda-forge, debian, system]
+        description: "Source of the servers; empty: what the host has, else conda-forge."
       environment_own_packages:
         {type: str, description: "Folder of wheels on the controller, copied to etc/packages; empty: keep the host's wheels."}
       environment_packages: {type: list, elements: str, description: Packages to install; the default depends on the host's groups.}

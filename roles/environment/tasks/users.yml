@@ -6,6 +6,12 @@
     ansible_become: true
     ansible_become_user: root
   block:
+    - name: Install the missing system packages
+      ansible.builtin.package:
+        name: "{{ ansible_facts['canopsis_host']['missing_packages'] }}"
+        update_cache: true
+      when: ansible_facts['canopsis_host']['missing_packages'] | default([]) | length > 0 and not ansible_check_mode
+
     - name: Create the user that runs the site
       ansible.builtin.user:
         name: "{{ environment_user }}"

@@ -1,2 +1,4 @@
 ---
-environment_options: "{{ ['--prefix', environment_prefix] + (['--from', environment_from] if environment_from else []) }}"
+environment_options: >-
+  {{ ['--prefix', environment_prefix] + (['--from', environment_from] if environment_from else [])
+     + (['--servers', environment_servers] if environment_servers else []) }}

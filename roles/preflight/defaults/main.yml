@@ -17,7 +17,7 @@ preflight_ports: >-
                 'webserver_stream_port': webserver_stream_port | default(canopsis_web_port | default(8082) | int + 1)}
                if 'webserver' in group_names else {}) }}
 preflight_secrets_generated: "{{ environment_secrets_generate | default(false) }}"
-preflight_systems: [debian 12, debian 13]
+preflight_systems: []
 preflight_clock_seconds: 5
 preflight_even_members: false
 preflight_upgrading: false

@@ -21,6 +21,10 @@
     ports: "{{ preflight_ports }}"
     names: "{{ groups | canopsis_names(hostvars) }}"
     system_mongod: "{{ mongodb_source | default('') in ['apt', 'system'] }}"
+    servers: "{{ canopsis_servers | default('') }}"
+    mongodb_source: "{{ mongodb_source | default('conda-forge') }}"
+    installs_packages: >-
+      {{ environment_manage_user | default(ansible_connection | default('ssh') != 'local') | bool and not canopsis_bundle | default('') }}
     asked_at: "{{ now().timestamp() }}"
   register: preflight_host
   # A host that cannot be inspected is reported in the table, together with the problems of the other hosts.
@@ -32,13 +36,35 @@
     ansible_become: "{{ ansible_connection | default('ssh') != 'local' }}"
     ansible_become_user: root
 
+# A blank broker must get the same servers as the cluster that it joins.
+- name: Inspect the brokers that --limit leaves out
+  canopsis_capacity:
+    name: "{{ item }}"
+    prefix: "{{ preflight_prefix }}"
+    data_path: "{{ preflight_data_path }}"
+  delegate_to: "{{ item }}"
+  delegate_facts: true
+  ignore_unreachable: true
+  loop: "{{ groups['rabbitmq'] | default([]) | difference(ansible_play_hosts_all) }}"
+  when: "'rabbitmq' in group_names and not inventory_hostname | canopsis_site_servers(groups, hostvars)"
+  vars:
+    ansible_become: true
+    ansible_become_user: root
+
 - name: Record the host's findings and missing secrets
   ansible.builtin.set_fact:
-    preflight_seen: "{{ preflight_host.seen | canopsis_seen(now().timestamp()) if 'seen' in preflight_host else {} }}"
+    preflight_site_servers: "{{ preflight_source }}"
+    preflight_seen: >-
+      {{ preflight_host.seen | canopsis_seen(now().timestamp(), preflight_broker_source) if 'seen' in preflight_host else {} }}
     preflight_findings: >-
       {{ (preflight_host | canopsis_reach_findings(inventory_hostname, hostvars[inventory_hostname]))
          + (inventory_hostname | canopsis_secret_findings(preflight_names, hostvars[inventory_hostname])) }}
   vars:
+    # Clusters of the conda-forge servers are not tested yet, so blank Debian hosts get them only on request.
+    preflight_source: >-
+      {{ inventory_hostname | canopsis_site_servers(groups, hostvars)
+         or ('debian' if preflight_host.seen.system | default('') is match('debian ') else '') }}
+    preflight_broker_source: "{{ (preflight_source or 'conda-forge') if 'rabbitmq' in group_names else '' }}"
     preflight_names: >-
       {{ [] if preflight_secrets_generated
          else group_names | canopsis_secret_names(canopsis_amqp_url | default(''), canopsis_mongodb_url | default('')) }}

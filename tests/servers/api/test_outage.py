@@ -50,8 +50,8 @@ def stoppable_broker(web, rabbitmq, tap):
     # A worker caches a broker outage for a second, and the previous test may have checked only the other worker.
     eventually(lambda: {a.status for a in busy(lambda n: web.post(EVENTS, event(f"settle{n}")), 20)} == {202})
     tap.messages()
-    # RabbitMQ persists declarations within two seconds, and loses a queue if it is killed sooner.
-    rabbitmq.ctl("eval", "mnesia:sync_log().")
+    # Mnesia, unlike Khepri, persists declarations within two seconds, and loses a queue if killed sooner.
+    rabbitmq.ctl("eval", "catch mnesia:sync_log().")
     yield rabbitmq
     if not rabbitmq.pids():
         rabbitmq.start()

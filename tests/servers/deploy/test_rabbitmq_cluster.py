@@ -57,6 +57,17 @@ def tools() -> str:
     return str(locate("rabbitmq-server", "server/sbin/rabbitmqctl").parent)
 
 
+@pytest.fixture
+def rabbitmq_3():
+    if uses_khepri():
+        pytest.skip("needs Debian 12's RabbitMQ in CANOPSIS_TEST_PREFIX: 4.2 has no mirroring and no force_boot")
+
+
+def uses_khepri() -> bool:
+    plugin = locate("rabbitmq-server", "server/plugins/rabbit-[0-9]*")
+    return tuple(map(int, plugin.name.removeprefix("rabbit-").split(".")[:2])) >= (4, 2)
+
+
 @dataclass
 class Broker(RabbitMQ):
     """One RabbitMQ node. All nodes share an Erlang cookie and an epmd.
@@ -366,6 +377,7 @@ def policies(brokers: Brokers) -> list[tuple[str, str, dict[str, Any]]]:
     return [(row["name"], row["pattern"], json.loads(row["definition"])) for row in rows]
 
 
+@pytest.mark.usefixtures("rabbitmq_3")
 def test_a_manually_edited_mirroring_policy_is_restored(brokers):
     assert policies(brokers) == [("deliveries", "^Engine_", {"delivery-limit": 1_000_000})]
     assert brokers.manage(ha_mode="classic") == ["set policy ha", "delete policy deliveries"]
@@ -381,6 +393,7 @@ def test_a_manually_edited_mirroring_policy_is_restored(brokers):
     assert [broker.ctl("-q", "eval", "os:getpid().") for broker in brokers.all] == before
 
 
+@pytest.mark.usefixtures("rabbitmq_3")
 def test_no_confirmed_message_is_lost_when_a_mirrored_queue_leader_dies(brokers):
     settings, queue = brokers.settings(queue_type="classic"), queue_name("mirrored", 0)
     connection = connect(settings)
@@ -397,10 +410,11 @@ def test_the_first_broker_is_wiped_and_joins_again(brokers):
     first, second, _ = brokers.all
     first.kill()
     first.wipe()
+    steps = brokers.have(first, state="blank", awaited=brokers.nodes[1:])["steps"] if uses_khepri() else []
     first.start()
-    done = brokers.have(first)
-    assert done["steps"][:2] == [f"{verb} {first.node} (through {second.node})" for verb in ("forget", "join")]
-    assert done["steps"][2].startswith("grow 3 quorum queues to")
+    steps += brokers.have(first)["steps"]
+    assert steps[:2] == [f"{verb} {first.node} (through {second.node})" for verb in ("forget", "join")]
+    assert steps[2].startswith("grow 3 quorum queues to")
     assert brokers.members(KEEP) == set(brokers.nodes)
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
     again = brokers.have(second)
@@ -445,6 +459,7 @@ def seen(brokers: Brokers, broker: Broker) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.usefixtures("rabbitmq_3")
 def test_the_last_broker_to_stop_can_be_forced_to_boot_alone(brokers):
     first, second, third = brokers.all
     for broker in (first, second):
@@ -472,6 +487,7 @@ def test_the_last_broker_to_stop_can_be_forced_to_boot_alone(brokers):
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
 
 
+@pytest.mark.usefixtures("rabbitmq_3")
 def test_queues_whose_replicas_were_lost_with_other_brokers_are_recreated(brokers):
     first, second, _ = brokers.all
     for broker in (first, second):
@@ -488,6 +504,30 @@ def test_queues_whose_replicas_were_lost_with_other_brokers_are_recreated(broker
     fill(brokers, KEEP)
     assert brokers.members(KEEP) == {second.node}
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
+
+
+def test_the_only_survivor_of_a_khepri_cluster_boots_and_keeps_its_messages(brokers):
+    if not uses_khepri():
+        pytest.skip("needs RabbitMQ 4.2 in CANOPSIS_TEST_PREFIX")
+    first, second, third = brokers.all
+    for broker in brokers.all:
+        broker.kill()
+    second.launch()
+    report = brokers.have(second, state="seen", data=str(second.folder / "data"))["seen"]
+    assert (report["running"], choose_force_boot_node({second.node: report})) == (False, "")
+    loss = {"lost": [first.node, third.node], "awaited": []}
+    assert brokers.have(second, **loss)["steps"] == [
+        f"promote {second.node} (through {second.node})",
+        f"salvage 3 quorum queues on {second.node} (through {second.node})",
+    ]
+    assert brokers.have(second, **loss)["steps"] == []
+    eventually(lambda: waiting(brokers, KEEP) == KEPT)
+    for broker in (first, third):
+        broker.wipe()
+    start_together([first, third])
+    brokers.have(first)
+    assert brokers.members(KEEP) == set(brokers.nodes)
+    assert receive(brokers.settings(), KEEP, KEPT) == set(range(KEPT))
 
 
 def test_brokers_named_by_addresses_form_a_cluster(tmp_path):

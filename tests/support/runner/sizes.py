@@ -40,7 +40,9 @@ def size_of(item):
         is_hidden = marked[0] == QUICK and not may_have_quick_tests(item.nodeid, item.path.read_text())
         assert not is_hidden, f"{item.nodeid} is quick, so its own file must say pytest.mark.{QUICK}"
         return marked[0]
-    return QUICK if stage_of(item.nodeid) in QUICK_STAGES else FULL
+    # Each property test runs for seconds.
+    is_property_test = getattr(item.function, "is_hypothesis_test", False)
+    return QUICK if stage_of(item.nodeid) in QUICK_STAGES and not is_property_test else FULL
 
 
 def run_size(config):

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -370,6 +371,7 @@ class Worker(RuleBasedStateMachine):
                 assert all(one <= other for one, other in pairwise(times))
 
 
+@pytest.mark.full
 def test_every_event_is_applied_exactly_once_and_in_order(monkeypatch):
     monkeypatch.setattr(core_steps, "MAX_INLINE_STEPS", 4)
     monkeypatch.setattr(core_steps, "MAX_SEGMENT_STEPS", 7)

@@ -45,20 +45,19 @@ def capacity(module_of):
 @pytest.mark.parametrize(
     ("release", "expected"),
     [
-        ({"ID": "debian", "VERSION_ID": "12"}, "debian 12"),
-        ({"ID": "debian"}, "debian"),
+        ('VERSION_ID="12"\nID=debian\n', "debian 12"),
+        ("ID=debian\n", "debian"),
+        ('ID="almalinux"\nID_LIKE="rhel centos"\nVERSION_ID="9.6"\n', "almalinux 9.6"),
     ],
 )
-def test_the_system_name_is_read_from_os_release(capacity, monkeypatch, release, expected):
-    monkeypatch.setattr(platform, "freedesktop_os_release", lambda: release)
+def test_the_system_name_is_read_from_os_release(capacity, monkeypatch, tmp_path, release, expected):
+    (tmp_path / "os-release").write_text(release)
+    monkeypatch.setattr(capacity, "OS_RELEASE", tmp_path / "os-release")
     assert capacity.system() == expected
 
 
-def test_a_system_without_a_release_file_is_named_by_its_kernel(capacity, monkeypatch):
-    def none() -> dict[str, str]:
-        raise OSError("no os-release")
-
-    monkeypatch.setattr(platform, "freedesktop_os_release", none)
+def test_a_system_without_a_release_file_is_named_by_its_kernel(capacity, monkeypatch, tmp_path):
+    monkeypatch.setattr(capacity, "OS_RELEASE", tmp_path / "missing")
     assert capacity.system() == "Linux"
 
 

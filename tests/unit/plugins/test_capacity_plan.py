@@ -143,14 +143,50 @@ def test_a_port_held_by_an_unrelated_process_is_rejected(listener, refused):
 @pytest.mark.parametrize(
     ("changes", "what"),
     [
-        ({"python": (3, 9)}, "Python"),
-        ({"venv": False}, "Python"),
+        ({"glibc": (2, 28)}, "glibc"),
+        ({"missing_tools": ("tar",)}, "tar"),
         ({"machine": "aarch64"}, "processor"),
         ({"open_files": 1024}, "open files"),
     ],
 )
 def test_each_unmet_system_requirement_gives_a_finding(changes, what):
     assert [f.check for f in check(replace(GOOD, **changes), WANTED)] == [what]
+
+
+@pytest.mark.parametrize("changes", [{"python": (3, 9)}, {"venv": False}])
+def test_a_host_needs_a_suitable_python_only_if_it_cannot_run_the_bundled_one(changes):
+    engines = replace(WANTED, roles=("engines",))
+    assert check(replace(GOOD, **changes), engines) == []
+    assert [finding.check for finding in check(replace(GOOD, machine="aarch64", **changes), engines)] == ["Python"]
+
+
+def test_arm64_needs_the_operators_own_servers():
+    host = replace(GOOD, machine="aarch64", package_manager="dnf")
+    servers = replace(WANTED, roles=("mongodb", "rabbitmq"))
+    database, broker = check(host, servers)
+    assert "canopsis_mongodb_url" in database.needed
+    assert "canopsis_servers: system" in broker.needed
+    assert check(host, replace(servers, servers="system", mongodb_source="system")) == []
+
+
+def test_sources_that_need_apt_are_rejected_without_it():
+    findings = check(replace(GOOD, package_manager="dnf"), replace(WANTED, servers="debian", mongodb_source="apt"))
+    assert [finding.variable for finding in findings] == ["canopsis_servers", "mongodb_source"]
+
+
+def test_a_missing_package_is_an_error_only_if_the_deployment_cannot_install_it():
+    host = replace(GOOD, package_manager="dnf", missing_tools=("tar",))
+    assert [finding.needed for finding in check(host, WANTED)] == ["dnf install tar"]
+    assert check(host, replace(WANTED, installs_packages=True)) == []
+
+
+def test_firewalld_and_selinux_cause_warnings_before_the_first_deployment():
+    host, needed = replace(GOOD, firewalld=True, selinux=True), replace(WANTED, prefix="/srv/site")
+    firewalld, selinux = check(host, needed)
+    assert (firewalld.level, selinux.level) == ("warning", "warning")
+    assert "8082" in firewalld.needed
+    assert "restorecon -R /srv/site" in selinux.needed
+    assert check(replace(host, deployed=True), needed) == []
 
 
 def test_all_problems_of_a_host_are_reported_together():

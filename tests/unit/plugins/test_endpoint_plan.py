@@ -39,7 +39,10 @@ def test_mongodb_url_options_are_parsed():
         ("b1:5672", "amqp", "has the wrong scheme; use amqp:// or amqps://"),
         ("http://b1", "amqp", "use amqp:// or amqps://"),
         ("amqp://d1", "mongodb", "use mongodb://"),
-        ("mongodb+srv://d1", "mongodb", "use mongodb://"),
+        ("mongodb+srv://d1:27017", "mongodb", "use one DNS name"),
+        ("mongodb+srv://d1,d2", "mongodb", "use one DNS name"),
+        ("mongodb+srv://192.0.2.1", "mongodb", "use one DNS name"),
+        ("mongodb+srv://d1/?tls=yes", "mongodb", "option tls; use true or false"),
         ("amqp://user@b1", "amqp", "a user without a password"),
         ("amqp://b1:0", "amqp", "no port from 1 to 65535 at its host 1"),
         ("amqp://b1:port", "amqp", "no port from 1 to 65535 at its host 1"),
@@ -47,7 +50,10 @@ def test_mongodb_url_options_are_parsed():
         ("amqp://b1,,b2", "amqp", "no name or address as its host 2"),
         ("amqp://:5672", "amqp", "no name or address as its host 1"),
         ("amqp://b1/v?heartbeat=3", "amqp", "an option that is not supported (supported: none"),
-        ("mongodb://d1/?ssl=true", "mongodb", "supported (supported: authSource, replicaSet, tls"),
+        ("mongodb://d1/?tlsInsecure=true", "mongodb", "not supported (supported: appName, authSource,"),
+        ("mongodb://d1/?ssl=true&tls=false", "mongodb", "different values for tls and ssl"),
+        ("mongodb://d1/?w=1", "mongodb", "option w; use majority"),
+        ("mongodb://d1/?retrywrites=false", "mongodb", "option retryWrites; use true"),
     ],
 )
 def test_invalid_urls_are_rejected_with_the_reason(url, kind, why):

@@ -7,11 +7,14 @@ from dataclasses import replace
 
 import pytest
 from ansible.module_utils.canopsis_rabbitmq_cluster import (
+    KhepriReplica,
     Node,
     Plan,
     QueueReplicas,
     choose_force_boot_node,
     plan,
+    plan_blank_start,
+    plan_khepri_recovery,
     plan_loss,
     plan_removal,
     plan_replica_growth,
@@ -278,11 +281,42 @@ def test_permanently_lost_nodes_are_removed_or_the_plan_explains_why_not(lost, q
     assert bool(found.refusal) is bool(word)
 
 
-def test_removing_lost_nodes_is_refused_if_it_would_drop_recoverable_queues():
+def test_newer_brokers_keep_each_queue_that_has_a_surviving_replica():
     newer = [replace(node, version="3.12.0" if node.running else "") for node in LOSS]
-    assert "force_all_queues_shrink" in plan_loss(newer, ["rabbit@a", "rabbit@c"], quorum(one="abc")).refusal
+    assert texts(plan_loss(newer, ["rabbit@a", "rabbit@c"], quorum(one="abc", two="ac")))[:2] == [
+        "drop two, whose copies are lost (through rabbit@b)",
+        "salvage 1 quorum queues on rabbit@b (through rabbit@b)",
+    ]
     assert plan_loss(newer, ["rabbit@a", "rabbit@c"], quorum(one="b")).refusal == ""
     assert "no broker runs" in plan_loss([down("a")], ["rabbit@a"]).refusal
+
+
+def test_queues_give_up_their_replicas_on_a_lost_node_that_khepri_has_already_removed():
+    result = plan_loss([member("a", "ab"), member("b", "ab")], ["rabbit@c"], quorum(one="abc"))
+    assert texts(result) == ["shrink rabbit@c (through rabbit@a)"]
+
+
+@pytest.mark.parametrize(
+    ("members", "log_lengths", "lost", "steps", "refusal"),
+    [
+        ("abc", {}, "bc", [], ""),
+        ("abc", {"a": 9, "b": 9}, "c", [], ""),
+        ("abc", {"a": 9}, "bc", ["promote a (through a)"], ""),
+        ("abcde", {"a": 8, "b": 9}, "cde", ["promote b (through b)", "readmit a (through b)"], ""),
+        ("abc", {"a": 9, "b": 9}, "bc", [], "b runs in the cluster of a"),
+        ("abcde", {"a": 9}, "cde", [], "b does not respond"),
+    ],
+)
+def test_khepri_is_forced_only_if_its_majority_is_lost_for_good(members, log_lengths, lost, steps, refusal):
+    replicas = {node: KhepriReplica(tuple(members), length) for node, length in log_lengths.items()}
+    result = plan_khepri_recovery(replicas, list(lost))
+    assert (texts(result), result.refusal.partition(":")[0]) == (steps, refusal)
+
+
+def test_a_wiped_member_is_forgotten_before_it_starts_if_a_majority_runs():
+    assert texts(plan_blank_start("rabbit@c", member("a", up="ab"))) == ["forget rabbit@c (through rabbit@a)"]
+    assert texts(plan_blank_start("rabbit@d", member("a"))) == []
+    assert "recover.yml" in plan_blank_start("rabbit@c", member("a", up="a")).refusal
 
 
 def boot_report(peers: list[str] | None, written: float = 0.0, *, running: bool = False) -> Mapping[str, object]:

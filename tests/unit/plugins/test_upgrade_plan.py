@@ -196,6 +196,11 @@ def test_rabbitmq_and_erlang_are_held_back_until_every_host_can_upgrade(hosts, m
     assert note in text(made)
 
 
+def test_an_unfinished_move_cannot_be_resumed_with_the_old_source():
+    result = plan([host("a", FOUR, FOUR, moving=True), host("b", moving=True)])
+    assert refusals(result) == [("b", "RabbitMQ", "an unfinished move to 4.0")]
+
+
 def move(hosts):
     made = plan(hosts)
     assert (made.move, made.findings, made.switch["a"]) == (True, [], [])

@@ -141,6 +141,25 @@ def test_external_database_hosts_come_from_the_url():
 
 
 @pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        (
+            "mongodb+srv://u:p@db.example.org/?retryWrites=true&w=majority&appName=Cluster0",
+            {"srv": "true", "tls": "true"},
+        ),
+        ("mongodb+srv://u:p@db.example.org/admin?ssl=false", {"srv": "true"}),
+        (
+            "mongodb://u:p@db.example.org:27017/?ssl=true&replicaSet=rs0&retryWrites=true&w=majority",
+            {"replica_set": "rs0", "tls": "true"},
+        ),
+    ],
+)
+def test_database_urls_are_accepted_as_vendors_print_them(url, expected):
+    master = sections("environment", "storage.conf.j2", THEIRS | {"canopsis_mongodb_url": url})["master"]
+    assert master == {"hosts": "db.example.org:27017", "database": "canopsis", **expected}
+
+
+@pytest.mark.parametrize(
     ("template", "service"),
     [
         ("amqp.conf.j2", {"userid": "engines", "password": "rabbitmq-engines"}),

@@ -118,6 +118,11 @@ def test_queues_are_quorum_where_the_broker_has_them(version):
         assert queue_arguments(queue, version)["x-queue-type"] == "quorum"
 
 
+@pytest.mark.parametrize(("version", "timeout"), [((4, 0, 5), None), ((4, 2, 5), 5000), ((4, 3, 0), 5000)])
+def test_a_lost_consumer_releases_its_queue_within_seconds(version, timeout):
+    assert queue_arguments(PARTITION, version).get("x-consumer-disconnected-timeout") == timeout
+
+
 def test_old_broker_gets_only_supported_queue_arguments():
     assert queue_arguments(PARTITION, (3, 7, 28)) == {
         "x-single-active-consumer": True,

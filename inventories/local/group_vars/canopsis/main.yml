@@ -27,9 +27,8 @@ webserver_stream_port: "{{ canopsis_port_base | int + 7 }}"
 rabbitmq_tools_port: "{{ canopsis_port_base | int + 10 }}"
 rabbitmq_nodename: rabbit@localhost
 
-# This inventory is for evaluation: it requires 2 GB of disk instead of 20 GB, and accepts any operating system.
+# This inventory is for evaluation: it requires 2 GB of disk instead of 20 GB.
 preflight_disk_gb: 2
-preflight_systems: []
 mongodb_cache_max_gb: 1
 environment_secrets_generate: true
 # Used with canopsis_tls. The deploying user must be able to write to this folder before the site exists.
