@@ -1,7 +1,5 @@
 ---
 canopsis:
-  vars:
-    canopsis_servers: conda-forge
   children:
     mongodb:
       hosts: &hosts

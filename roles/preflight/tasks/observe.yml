@@ -3,7 +3,7 @@
   ansible.builtin.assert:
     that: (ansible_version.major, ansible_version.minor) >= (2, 19)
     quiet: true
-    fail_msg: Deploying Canopsis needs ansible-core 2.19, and this is {{ ansible_version.full }}. Install a newer one.
+    fail_msg: Deploying Canopsis needs ansible-core 2.19 or later, and this is {{ ansible_version.full }}. Install a newer one.
   run_once: true
 
 - name: Collect the host's resources
@@ -60,10 +60,7 @@
       {{ (preflight_host | canopsis_reach_findings(inventory_hostname, hostvars[inventory_hostname]))
          + (inventory_hostname | canopsis_secret_findings(preflight_names, hostvars[inventory_hostname])) }}
   vars:
-    # Clusters of the conda-forge servers are not tested yet, so blank Debian hosts get them only on request.
-    preflight_source: >-
-      {{ inventory_hostname | canopsis_site_servers(groups, hostvars)
-         or ('debian' if preflight_host.seen.system | default('') is match('debian ') else '') }}
+    preflight_source: "{{ inventory_hostname | canopsis_site_servers(groups, hostvars) }}"
     preflight_broker_source: "{{ (preflight_source or 'conda-forge') if 'rabbitmq' in group_names else '' }}"
     preflight_names: >-
       {{ [] if preflight_secrets_generated
