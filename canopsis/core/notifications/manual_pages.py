@@ -151,9 +151,11 @@ def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     # Count only people's actions: an old acknowledgement also reappears when the last unacknowledged alert ends.
     actions = (change for change in later if change.author and change.at > request.at)
     mutes = {(word, change.author) for change in actions for word in change.words}
-    for kind in () if situation.alarm.alerts else OPERATOR_MARKS:
+    for kind in OPERATOR_MARKS:
         if (mark := getattr(situation.alarm, kind)) is not None and mark.t > request.at:
-            mutes.add((kind, mark.author))
+            has_reappeared = any(step.type == kind and step.t > mark.t for step in situation.alarm.steps)
+            if not has_reappeared:
+                mutes.add((kind, mark.author))
     if _is_for_others(request, situation):
         mutes.discard(("ack", request.author))
     return any(kind in OPERATOR_MARKS for kind, _ in mutes)
