@@ -134,6 +134,8 @@ REGRESSIONS = {
     "a fallback page names the ended alert that it is about": 101029135,
     "a page does not announce a worse state that an update has announced": 101024763,
     "a page about an ended alert covers the firing one that it lists": 101029406,
+    "the recovery of one alert does not rule out the cause of another": 103000700,
+    "an acknowledgement within a window ends a page by hand": 103001363,
 }
 
 

@@ -323,6 +323,8 @@ class AlarmEngine(Engine):
             if own.late:
                 return own
         change = apply(own, alarm, self._rules, now, newest=0.0, around=around)
+        if change is not None and alarm is not None and alarm.alerts and type(own) is Check and not change.alarm.state:
+            known.last_ok = change.alarm.updated  # An entity is OK only once its last alert is.
         if change is not None and work.storm is not None:
             change = work.storm.group(change, now)
         if change is not None and work.has_business_services:
@@ -348,7 +350,8 @@ class AlarmEngine(Engine):
             known.unseen_alert = None
             if event.alert_starts and known.alarm is None:
                 known.earlier_ok, known.unseen_alert = known.last_ok, (event.alert_fingerprint, event.alert_starts)
-            known.last_ok = at
+            if known.alarm is None or not known.alarm.alerts:
+                known.last_ok = at
         elif not event.state_type and known.soft_since <= known.last_ok:
             known.soft_since = at
         return event
