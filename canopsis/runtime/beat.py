@@ -235,7 +235,7 @@ class BeatScheduler:
         If another process holds the lease, discard the task's unsent messages and pending writes.
         """
         name, holder = task.engine.name, self._instance.id
-        if leases.take_beat(self._db, name, holder, max(2 * task.interval, 10.0)):
+        if leases.take_beat(self._db, name, holder, max(2 * task.interval, self._instance.lease_time)):
             return True
         if task.unsent:
             _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(task.unsent))

@@ -82,7 +82,9 @@ class Process:
         self._registry = registry
         self._db = db
         self._stop = stop
-        self._instance = Instance(settings.process, host or socket.gethostname(), settings.instance)
+        self._instance = Instance(
+            settings.process, host or socket.gethostname(), settings.instance, settings.store.lease_time
+        )
         self._engines = make_engines(settings, registry)
         self._health = Health()
         self.counters = Counters(tuple(self._engines))

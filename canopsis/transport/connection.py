@@ -9,6 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from math import inf
 from typing import Any
 
 import kombu
@@ -241,7 +242,8 @@ def _open(settings: AmqpSettings, host: str, port: int, name: str) -> Wire:
         transport=WireTransport,
         transport_options={
             "write_timeout": settings.write_timeout,
-            "read_timeout": settings.write_timeout,
+            # A broker that is only slow to respond still sends heartbeats.
+            "read_timeout": min(settings.write_timeout, 2 * settings.heartbeat or inf),
             # py-amqp's default of one second is less than a busy broker may need to acknowledge a packet.
             "socket_settings": {socket.TCP_USER_TIMEOUT: int(settings.write_timeout * 1000)},
             "client_properties": {"connection_name": name},

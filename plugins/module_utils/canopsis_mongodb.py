@@ -290,12 +290,24 @@ class ReplicaSet:
             # It is no longer primary, or it closed the connection. Either way, the caller waits for a new primary.
             return
 
-    def _reconfigure(self, change: Callable[[list[Any]], list[Any]]) -> None:
-        """Apply ``change`` to the set's member list, and wait until a majority has committed the new version."""
+    def ensure_election_timeout(self, seconds: float, *, check_mode: bool) -> list[str]:
+        milliseconds = int(seconds * 1000)
+        stored = self._through_primary(
+            lambda admin: admin.command("replSetGetConfig"), "cannot read the set's settings"
+        )
+        if stored["config"]["settings"]["electionTimeoutMillis"] == milliseconds:
+            return []
+        if not check_mode:
+            self._reconfigure(list, electionTimeoutMillis=milliseconds)
+        return [f"set the election timeout to {seconds:g} s"]
+
+    def _reconfigure(self, change: Callable[[list[Any]], list[Any]], **settings: int) -> None:
+        """Change the set's member list and settings, and wait until a majority has committed the new version."""
 
         def attempt(admin: Any) -> None:  # noqa: ANN401 - pymongo may be absent
             config = admin.command("replSetGetConfig")["config"]
             config.update(members=change(config["members"]), version=config["version"] + 1)
+            config.setdefault("settings", {}).update(settings)
             admin.command("replSetReconfig", config)
 
         self._through_primary(attempt, "the set rejects the new configuration")

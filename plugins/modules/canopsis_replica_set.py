@@ -59,6 +59,7 @@ options:
     default: false
   tls_ca: {description: File with the trusted CAs; empty for no TLS., type: str, default: ""}
   timeout: {description: Seconds to wait for a member or a primary., type: float, default: 60}
+  election_timeout: {description: Seconds until a silent primary is replaced; 0 keeps it., type: float, default: 0}
   sync_timeout: {description: Seconds that an initial sync may take., type: float, default: 3600}
 author: [Canopsis]
 """
@@ -106,6 +107,7 @@ ARGUMENTS: dict[str, Any] = {
     "recover": {"type": "bool", "default": False},
     "tls_ca": {"type": "str", "default": ""},
     "timeout": {"type": "float", "default": 60},
+    "election_timeout": {"type": "float", "default": 0},
     "sync_timeout": {"type": "float", "default": 3600},
 }
 
@@ -192,6 +194,8 @@ def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool)
     if not check_mode:
         for step in _steps_of_this_run(wanted, actors):
             site.apply(step)
+    if seconds := site.params.get("election_timeout"):
+        lines += site.ensure_election_timeout(seconds, check_mode=check_mode)
     return lines + site.ensure_users(check_mode=check_mode), wanted.notes
 
 

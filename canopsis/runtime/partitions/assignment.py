@@ -16,12 +16,11 @@ from canopsis.errors import StoreError
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.settings import LEASE_TIME
 
 _LOG = logging.getLogger(__name__)
 
 ANNOUNCE_SECONDS = 2.0
-LIFE_SECONDS = 10.0
-"""An instance that has not renewed its lease for this many seconds is considered dead."""
 
 _FORGET_SECONDS = 30 * 86400.0
 """Seconds for which a dead instance is reported as missing, unless an operator removes its host earlier."""
@@ -50,6 +49,8 @@ class Instance:
     process: str
     host: str
     number: int
+    lease_time: float = LEASE_TIME
+    """An instance that has not renewed its leases for this many seconds is considered dead."""
 
     @property
     def id(self) -> str:
@@ -82,7 +83,7 @@ class Lease:
             self._begun = True
         leases.announce(self._db, instance.process, instance.host, instance.number, self._facts())
         if self._partitions:
-            alive = [found["_id"] for found in leases.instances(self._db, LIFE_SECONDS, instance.process)]
+            alive = [found["_id"] for found in leases.instances(self._db, instance.lease_time, instance.process)]
             self.wanted = (
                 assigned_partitions(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
             )

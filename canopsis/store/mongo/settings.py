@@ -8,6 +8,7 @@ from msgspec import Meta
 from canopsis.settings import CaFile, Password, Tls, setting, time_limit
 
 DAY = 86400
+LEASE_TIME = 10.0
 _LONGEST = 3.2e8
 
 
@@ -35,6 +36,9 @@ class StoreSettings:
     srv: Annotated[
         bool, setting("`hosts` is one DNS name, as in `mongodb+srv://`. Its port and `replica_set` are ignored.")
     ] = False
+    lease_time: Annotated[
+        float, setting("Silence after which other engines take over the work of one.", "duration", 10, 600)
+    ] = LEASE_TIME
 
 
 MIN_RETENTION = {"resolved_alarms": DAY, "metric_names": DAY, "report_days": 400 * DAY, "sla_history": 400 * DAY}

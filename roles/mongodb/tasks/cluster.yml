@@ -14,6 +14,8 @@
     absent: "{{ mongodb_services | map(attribute='name') | canopsis_spare_accounts }}"
     tls_ca: "{{ mongodb_tls_ca }}"
     sync_timeout: "{{ mongodb_sync_seconds }}"
+    # The election must end before the clients' timeout does, or their next attempt waits for the dead primary too.
+    election_timeout: "{{ canopsis_failover_seconds | default(15) | int / 2 if mongodb_members | length > 1 else omit }}"
   vars:
     mongodb_services:
       # The engines run the migrations, which need dbAdmin to change the retention of documents.

@@ -19,6 +19,12 @@ rabbitmq_policies: []
 rabbitmq_memory_watermark: 0.3
 rabbitmq_disk_free_limit: 500MB
 rabbitmq_cpu_percent: "{{ 50 if group_names | intersect(['mongodb', 'engines', 'webserver']) else 100 }}"
+# With Mnesia, a cluster can stay split after a pause longer than this, so it keeps Erlang's minute.
+rabbitmq_net_ticktime: >-
+  {{ canopsis_failover_seconds | default(15)
+     if rabbitmq_nodes | length > 1
+        and (environment_releases | default({}))['rabbitmq-server'] | default('0') | regex_search('^[0-9.]+') is version('4.2', '>=')
+     else 60 }}
 rabbitmq_open_files: 65536
 rabbitmq_stop_seconds: 60
 rabbitmq_tls_ca: "{{ rabbitmq_prefix ~ '/etc/ssl/ca.pem' if canopsis_tls | default(false) | bool else '' }}"

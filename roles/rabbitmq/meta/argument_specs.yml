@@ -29,6 +29,7 @@ argument_specs:
       rabbitmq_cpu_percent:
         type: int
         description: "Percentage of the host's CPUs for the broker, at least one CPU; default: half on a shared host."
+      rabbitmq_net_ticktime: {type: int, description: Seconds of silence after which the other brokers give up on one.}
       rabbitmq_open_files: {type: int, description: "The broker's limit of open files; a lower limit of the host still applies."}
       rabbitmq_stop_seconds: {type: int, description: "Seconds to wait for the broker to stop before killing it."}
       rabbitmq_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}

@@ -14,7 +14,6 @@ from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.monitoring.counters import Counters
-from canopsis.runtime.partitions import assignment
 from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.store import alarms
 from canopsis.store.coordination import leases
@@ -54,12 +53,12 @@ class TestLeases:
                 one.announce()
         assert len(both[0].wanted) == len(both[1].wanted) == 4
 
-    def test_partitions_of_a_dead_instance_are_taken_over_when_its_lease_expires(self, site, monkeypatch):
+    def test_partitions_of_a_dead_instance_are_taken_over_when_its_lease_expires(self, site):
         lease(site, 2).announce()
         mine = lease(site, 1)
         mine.announce()
         assert len(mine.wanted) == 4
-        monkeypatch.setattr(assignment, "LIFE_SECONDS", 1.0)
+        mine = Lease(site.db, Instance("worker", "host1", 1, lease_time=1.0), 8, dict)
         eventually(lambda: mine.announce() is None and len(mine.wanted) == 8)
 
     def test_partitions_of_a_cleanly_stopped_instance_are_taken_over_immediately(self, site):

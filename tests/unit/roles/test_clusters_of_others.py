@@ -110,7 +110,7 @@ def test_the_broker_config_lowers_but_never_raises_the_open_file_limit(tmp_path,
 
 def test_managed_brokers_come_from_the_inventory_group():
     found = sections("environment", "amqp.conf.j2", OWN)
-    assert found["master"] == {"hosts": "n1:5672,10.0.0.2:5672", "virtual_host": "canopsis"}
+    assert found["master"] == {"hosts": "n1:5672,10.0.0.2:5672", "virtual_host": "canopsis", "heartbeat": "5"}
     assert found["engines"] == {"userid": "engines", "password": "rabbitmq-engines"}
     assert found["webserver"] == {"userid": "webserver", "password": "rabbitmq-webserver"}
 
