@@ -23,7 +23,18 @@
 
     - name: Merge the findings of all hosts
       ansible.builtin.set_fact:
-        doctor_findings: "{{ ansible_play_hosts_all | canopsis_doctor_findings(hostvars) }}"
+        doctor_findings: >-
+          {{ ansible_play_hosts_all | canopsis_doctor_findings(hostvars) + ([doctor_no_address] if doctor_urls | length > 1 else []) }}
+      vars:
+        doctor_urls: "{{ groups['webserver'] | default([]) | canopsis_console_urls(hostvars) }}"
+        doctor_no_address:
+          severity: warning
+          where: the site
+          what: has no common address
+          effects: [a tool or a link that names one web server fails with that host]
+          advice: set canopsis_site_name; see docs/one-address.md
+          command: ""
+          hosts: "{{ groups['webserver'] | default([]) }}"
 
     - name: Report the findings once for all hosts
       when: inventory_hostname == ansible_play_hosts | first

@@ -25,7 +25,13 @@ ALIASES = {"mongo": "mongodb", "rabbit": "rabbitmq", "amqp": "rabbitmq", "web": 
 GATEWAY = "gateway"
 """The optional tier. Older inventories may use its name for hosts and variables of their own."""
 
-OWN_GROUPS = ("all", "ungrouped", "canopsis", *TIERS, GATEWAY)
+LOAD_BALANCER = "loadbalancer"
+"""The other optional tier. For the same reason, it counts only on a site with ``canopsis_site_name``."""
+
+SHARED_PREFIXES = ("loadbalancer_", "firewall_")
+"""Roles of other projects use these prefixes too."""
+
+OWN_GROUPS = ("all", "ungrouped", "canopsis", *TIERS, GATEWAY, LOAD_BALANCER)
 
 SITE = {
     "canopsis_user": "str",
@@ -41,6 +47,9 @@ SITE = {
     "canopsis_bundle": "str",
     "canopsis_servers": "str",
     "canopsis_tls": "bool",
+    "canopsis_site_name": "str",
+    "canopsis_firewall": "bool",
+    "canopsis_failover_seconds": "int",
     "canopsis_amqp_url": "str",
     "canopsis_mongodb_url": "str",
     "canopsis_secrets": "dict",
@@ -63,6 +72,8 @@ SITE_WIDE_VARIABLES = (
     "canopsis_amqp_port",
     "canopsis_mongodb_port",
     "canopsis_tls",
+    "canopsis_site_name",
+    "canopsis_failover_seconds",
     "canopsis_amqp_url",
     "canopsis_mongodb_url",
     "mongodb_replica_set",
@@ -157,7 +168,7 @@ def _choices(declared: Mapping[str, Any]) -> tuple[str, ...]:
 
 def prefixes(options: Iterable[str]) -> tuple[str, ...]:
     """Return the prefixes of the Canopsis variable names, such as ``mongodb_``."""
-    return tuple(sorted({f"{name.split('_')[0]}_" for name in options}))
+    return tuple(sorted({f"{name.split('_')[0]}_" for name in options}.difference(SHARED_PREFIXES)))
 
 
 def is_canopsis_variable(name: str, options: Mapping[str, Option]) -> bool:
@@ -186,7 +197,7 @@ def _check_group_names(inventory: Inventory) -> Iterator[Finding]:
 def _check_group_membership(inventory: Inventory) -> Iterator[Finding]:
     in_tier = {host for tier in TIERS for host in inventory.members(tier)}
     for host in inventory.hosts:
-        if host not in in_tier and host not in inventory.members(GATEWAY):
+        if host not in in_tier and host not in (*inventory.members(GATEWAY), *inventory.members(LOAD_BALANCER)):
             needed = f"one of {', '.join((*TIERS, GATEWAY))}"
             yield Finding(host, "group", "in canopsis and in no tier", needed, "group canopsis")
     for host in sorted(in_tier - set(inventory.hosts)):
@@ -206,7 +217,7 @@ def _check_variable_names(inventory: Inventory) -> Iterator[Finding]:
 def _unknown(host: str, name: str, options: Mapping[str, Option]) -> Finding:
     meant = _nearest(name, options)
     if meant:
-        level = "warning" if meant.startswith(GATEWAY) else "error"
+        level = "warning" if meant.startswith((GATEWAY, *SHARED_PREFIXES)) else "error"
         return Finding(host, "variable", f"unknown variable {name}", f"did you mean {meant}?", name, level)
     found = f"{name} is not read by any role"
     return Finding(host, "variable", found, "a name without a Canopsis prefix", name, "warning")
@@ -468,6 +479,34 @@ def _check_runner_files(inventory: Inventory) -> Iterator[Finding]:
                 yield Finding(host, "runner", f"cannot read {path}", "an absolute path on this controller", name)
 
 
+def load_balancers(groups: Mapping[str, list[str]], variables: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the hosts that run the site's load balancer. ``variables`` is by host."""
+    members = (host for host in groups.get(LOAD_BALANCER, []) if host in groups.get("canopsis", []))
+    return [host for host in members if variables[host].get("canopsis_site_name")]
+
+
+def _check_load_balancers(inventory: Inventory) -> Iterator[Finding]:
+    hosts = load_balancers(inventory.groups, inventory.variables)
+    for host in sorted(set(inventory.members(LOAD_BALANCER)).intersection(inventory.hosts).difference(hosts)):
+        needed = "the site's name, or no load balancer is deployed"
+        yield Finding(host, "load balancer", "no name", needed, "canopsis_site_name", "warning")
+    for host in hosts:
+        variables = inventory.of(host)
+        certificate = str(variables.get("loadbalancer_certificate") or "")
+        has_tls = str(variables.get("canopsis_tls")).lower() in ("true", "yes", "on")
+        if certificate in inventory.absent or not (certificate or has_tls):
+            needed = "the absolute path of a PEM file on this controller, or canopsis_tls: true"
+            problem = f"cannot read {certificate}" if certificate else "no certificate"
+            yield Finding(host, "load balancer", problem, needed, "loadbalancer_certificate")
+        port = str(variables.get("loadbalancer_amqp_port", 5671))
+        if host in inventory.members("rabbitmq") and port == str(variables.get("canopsis_amqp_port", 5672)):
+            yield Finding(host, "port", f"{port} for the broker too", "another port", "loadbalancer_amqp_port")
+    for host in inventory.members("webserver") if hosts else ():
+        if "header" in str(inventory.of(host).get("webserver_providers", "")):
+            needed = "another login method: the load balancer would let any client name a user"
+            yield Finding(host, "load balancer", "login by header", needed, "webserver_providers")
+
+
 RULES = (
     _check_group_names,
     _check_group_membership,
@@ -489,4 +528,5 @@ RULES = (
     _check_bundles,
     _check_own_packages,
     _check_runner_files,
+    _check_load_balancers,
 )

@@ -42,7 +42,8 @@ def validate_value(name: str, value: object, option: Option) -> str:
     if not _is_among(value, option.choices):
         return f"one of {', '.join(option.choices)}"
     # Check the type too, because a role may have a dictionary whose name ends in _port.
-    if name.endswith("_port") and option.type == "int" and not LOWEST_PORT <= int(str(value)) <= HIGHEST_PORT:
+    is_ordinary_port = name.endswith("_port") and option.type == "int" and name not in VALUES
+    if is_ordinary_port and not LOWEST_PORT <= int(str(value)) <= HIGHEST_PORT:
         return f"a port from {LOWEST_PORT} to {HIGHEST_PORT}: nothing runs as root"
     if name == "environment_proxy_no_proxy" and isinstance(value, list) and not all(map(_is_no_proxy_entry, value)):
         return "domain names, IP addresses, or networks such as 10.0.0.0/8, without ports"
@@ -139,6 +140,7 @@ _LINE = (
     one_line,
     "one line, without control characters or leading and trailing spaces, to fit in a configuration file",
 )
+_LOAD_BALANCER_PORT = (_between(0, HIGHEST_PORT), (lambda text: text != "443", "another port than the console's"))
 KINDS: dict[str, Rule] = {
     **dict.fromkeys(("bool", "list", "dict", "str", "raw"), (lambda _: True, "")),
     **dict.fromkeys(("int", "float"), _between(0)),
@@ -164,6 +166,13 @@ VALUES: dict[str, tuple[Rule, ...]] = {
             "http://HOST:PORT; put the user and the password in environment_proxy_login",
         ),
     ),
+    "canopsis_site_name": ((lambda text: not text or is_address(text), "a DNS name, without https:// or a port"),),
+    "canopsis_failover_seconds": (_between(15, 300),),
+    "firewall_admitted_networks": ((_are_networks, "IP addresses, or networks such as 10.0.0.0/8"),),
+    "loadbalancer_virtual_ip": ((lambda text: not text or _is_ipv4(text), "an IPv4 address, without a prefix length"),),
+    "loadbalancer_router_id": (_between(1, 255),),
+    "loadbalancer_amqp_port": _LOAD_BALANCER_PORT,
+    "loadbalancer_public_port": _LOAD_BALANCER_PORT,
     "engines_partitions": (_between(1),),
     "webserver_workers": (_between(1),),
     "webserver_threads": (_between(1),),

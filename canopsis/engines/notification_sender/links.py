@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 from urllib.parse import urlencode
 
 from canopsis.call_batcher import BatchedFunction
@@ -15,6 +16,7 @@ from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.notification_sender.web_servers import find_reachable
 from canopsis.notifiers import mail
 from canopsis.runtime.contract import Context
 from canopsis.store import rules
@@ -30,9 +32,11 @@ class LinkBuilder:
         self.ctx = ctx
         self._save_and_sign = BatchedFunction(self._save_and_sign_all)
 
-    @property
+    @cached_property
     def site_url(self) -> str:
         console_url = self.settings.console_url or self.options.console_url
+        if console_url and self.options.spare_console_urls and not self.settings.console_url:
+            console_url = find_reachable([console_url, *self.options.spare_console_urls.split()])
         return console_url.rstrip("/").removesuffix("/console")
 
     def console_link(self, **query: str) -> str:

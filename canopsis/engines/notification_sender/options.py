@@ -24,8 +24,14 @@ class SenderOptions(Options, frozen=True):
     console_url: Annotated[
         str, about("The address of the console, for links in messages, unless the notification settings have one.")
     ] = ""
+    spare_console_urls: Annotated[
+        str, about("Other web servers, separated by spaces. Links use one while `console_url` is unreachable.")
+    ] = ""
 
     def check(self) -> None:
-        """Raise ConfigError if ``console_url`` is not a valid base URL for links."""
+        """Raise ConfigError if a console URL is not a valid base URL for links."""
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):
             raise ConfigError(f"console_url: {self.console_url!r} is not valid. Use {CONSOLE_URL_HINT}.")
+        for url in self.spare_console_urls.split():
+            if not CONSOLE_URL.fullmatch(url):
+                raise ConfigError(f"spare_console_urls: {url!r} is not valid. Use {CONSOLE_URL_HINT}.")

@@ -3,6 +3,7 @@ canopsis:
   vars:
     # Only Mnesia leaves a cluster split, which one test needs.
     canopsis_servers: debian
+    canopsis_site_name: canopsis.example.org
   children:
     mongodb:
       hosts: &hosts
