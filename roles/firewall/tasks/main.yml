@@ -1,0 +1,3 @@
+---
+- name: Set up the firewall
+  ansible.builtin.import_tasks: configure.yml
