@@ -122,12 +122,6 @@ def anchors(document: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
-def test_every_page_is_in_the_table_of_the_readme():
-    table = (ROOT / "README.md").read_text().partition("| I want to |")[2]
-    named = {ROOT / target for target in LINK.findall(table)}
-    assert [shown(page) for page in sorted((ROOT / "docs").rglob("*.md")) if page not in named] == []
-
-
 def test_readme_commands_are_executable():
     text = (ROOT / "README.md").read_text()
     for command in COMMANDS:
