@@ -83,6 +83,8 @@ check_packages() {
     ! wants_beyond_quick site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
     if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
         need ssh openssh-client
+        need ip iproute2
+        need chromium-headless-shell chromium-headless-shell
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
     fi
     if ((${#lacking[@]})) && { ((EUID != 0)) || ! command -v apt-get >/dev/null; }; then
@@ -116,6 +118,7 @@ bring_python() {
 bring_servers() {
     local packages=(actionlint biome)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
+    if wants molecule; then packages+=(alertmanager); fi
     if wants_beyond_quick servers || wants_beyond_quick console; then packages+=("${THIRD_PARTY[@]}"); fi
     ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" --servers "${CANOPSIS_TEST_SERVERS:-conda-forge}" "${packages[@]}"
 }
@@ -130,7 +133,7 @@ set_up() {
     pids+=($!)
     bring_python &
     pids+=($!)
-    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint; }; then
+    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint || wants molecule; }; then
         export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
         bring_servers &
         pids+=($!)

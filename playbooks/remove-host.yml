@@ -101,6 +101,11 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    - name: Drain the web server
+      ansible.builtin.import_role:
+        name: loadbalancer
+        tasks_from: drain
+
     - name: Remove the web server
       ansible.builtin.import_role:
         name: webserver
@@ -205,6 +210,18 @@
       ansible.builtin.import_role:
         name: supervisor
         tasks_from: remove
+
+    - name: Remove the load balancer
+      ansible.builtin.import_role:
+        name: loadbalancer
+        tasks_from: remove
+      when: inventory_hostname in groups | canopsis_load_balancers(hostvars)
+
+    - name: Remove the firewall
+      ansible.builtin.import_role:
+        name: firewall
+        tasks_from: remove
+      when: canopsis_firewall is defined
 
     - name: Remove the packages and the remaining files
       ansible.builtin.import_role:

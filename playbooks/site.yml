@@ -9,6 +9,21 @@
 - name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
+# A new host must be admitted before it joins the clusters.
+- name: Set up the firewall
+  hosts: "mongodb:rabbitmq"
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Add or remove the firewall
+      ansible.builtin.include_role:
+        name: firewall
+        tasks_from: "{{ 'main' if canopsis_firewall | bool else 'remove' }}"
+        apply:
+          tags: [firewall]
+      when: canopsis_firewall is defined
+      tags: [firewall]
+
 - name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
@@ -113,6 +128,20 @@
         name: webserver
       tags: [webserver]
 
+- name: Deploy the load balancer
+  hosts: canopsis
+  gather_facts: false
+  any_errors_fatal: true
+  force_handlers: true
+  tasks:
+    - name: Set up HAProxy and keepalived
+      ansible.builtin.include_role:
+        name: loadbalancer
+        apply:
+          tags: [loadbalancer]
+      when: inventory_hostname in groups | canopsis_load_balancers(hostvars)
+      tags: [loadbalancer]
+
 - name: Deploy collectd
   hosts: collectd
   gather_facts: false
@@ -153,3 +182,12 @@
       ansible.builtin.import_role:
         name: smoke
       tags: [smoke]
+
+    - name: Show how to log in
+      ansible.builtin.debug:
+        msg: >-
+          The console is at {{ groups['webserver'] | canopsis_console_urls(hostvars) | join(' and ') }}.
+          Log in as {{ webserver_admin_name | default('admin') }}, with webserver_admin_login_password from
+          {{ canopsis_prefix | default('/opt/canopsis') ~ '/etc/secrets.yml' if environment_secrets_generate | default(false) | bool
+             else "the inventory's group_vars/canopsis/secrets.yml" }}.
+      run_once: true

@@ -5,7 +5,7 @@
 #            canopsis_purge_data=true    also deletes the data and the secrets
 # Leaves     the user canopsis. Without canopsis_purge_data, it also leaves var/lib/mongodb, var/lib/rabbitmq, var/log,
 #            var/backups and etc/secrets.yml in the prefix.
-# Never      touches anything outside the prefix except the site's systemd unit.
+# Never      touches anything outside the prefix except the site's systemd unit, load balancer and firewall.
 - name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
@@ -109,6 +109,18 @@
       ansible.builtin.import_role:
         name: tls
         tasks_from: remove
+
+    - name: Remove the load balancer
+      ansible.builtin.import_role:
+        name: loadbalancer
+        tasks_from: remove
+      when: inventory_hostname in groups | canopsis_load_balancers(hostvars)
+
+    - name: Remove the firewall
+      ansible.builtin.import_role:
+        name: firewall
+        tasks_from: remove
+      when: canopsis_firewall is defined
 
     - name: Remove the packages and the remaining files
       ansible.builtin.import_role:

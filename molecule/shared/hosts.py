@@ -226,11 +226,16 @@ def container_of(scenario: str, host: str) -> str:
 
 
 def start_host(engine: str, image: str, scenario: str, host: str) -> int:
-    """Start a fresh container as ``host`` and return the port of its sshd on 127.0.0.1."""
+    """Start a fresh container as ``host`` and return the port of its sshd on 127.0.0.1.
+
+    A host with ``test_ip`` keeps that address after a reboot, and may change its own addresses and firewall.
+    """
     name = container_of(scenario, host)
     subprocess.run([engine, "rm", "--force", name], capture_output=True, check=False)
     systemd = ["--systemd=always"] if engine == "podman" else ["--privileged", "--cgroupns=private", "--tmpfs=/run"]
     network = ["--network", f"{NETWORK}-{scenario}", "--network-alias", host]
+    if ip := hosts_of(inventory_of(scenario)).get(host, {}).get("test_ip"):
+        network += ["--ip", ip, "--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW"]
     command = [engine, "run", "--detach", *systemd, *network, "--name", name, "--hostname", host]
     # A reboot ends the container. One that was killed stays off.
     run([*command, "--restart", "always", "--publish", "127.0.0.1::22", image, "/lib/systemd/systemd"])
@@ -287,7 +292,8 @@ def create(scenario: str) -> None:
     engine, images = settle_engine([*makers, *makers.values()])
     bundles = {release: make_bundle(engine, images[maker], maker) for release, maker in makers.items()}
     if not works([engine, "network", "inspect", f"{NETWORK}-{scenario}"]):
-        run([engine, "network", "create", f"{NETWORK}-{scenario}"])
+        subnet = inventory_of(scenario)["canopsis"].get("vars", {}).get("test_subnet")
+        run([engine, "network", "create", *(["--subnet", subnet] if subnet else []), f"{NETWORK}-{scenario}"])
     folder = scenario_folder(scenario) / "inventory"
     ports = {host: start_host(engine, images[release], scenario, host) for host, release in releases.items()}
     for host, port in ports.items():

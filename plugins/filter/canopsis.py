@@ -213,6 +213,7 @@ def inventory_findings(
         chain=_default_chain(),
         absent=_absent(found.values(), "canopsis_bundle", Path.is_file)
         | _absent(found.values(), "environment_own_packages", Path.is_dir)
+        | _absent(found.values(), "loadbalancer_certificate", _is_readable)
         | {path for name in canopsis_inventory.RUNNER_PATHS for path in _absent(found.values(), name, _is_readable)},
     )
     rows: list[dict[str, str]] = as_rows(canopsis_inventory.check(inventory))
@@ -332,6 +333,9 @@ def _names(host: str, known: Mapping[str, Any]) -> list[str]:
     address = canopsis_inventory.address_of(host, known)
     names = [address, host, host.split(".", maxsplit=1)[0], known.get("ansible_host") or "", "localhost", "127.0.0.1"]
     names += [canopsis_inventory.node_host_of(host, known), *known.get("tls_names", [])]
+    is_load_balancer = canopsis_inventory.LOAD_BALANCER in known.get("group_names", ())
+    if is_load_balancer and not known.get("loadbalancer_certificate"):
+        names.append(known.get("canopsis_site_name"))
     return list(dict.fromkeys(str(name).lower() for name in names if name))
 
 

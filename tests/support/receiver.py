@@ -24,6 +24,7 @@ class Receiver:
     answer: dict[str, str] = field(default_factory=dict)
     said: bytes = b"thank you"
     keeps_alive: bool = False
+    host: str = "127.0.0.1"
 
     def __post_init__(self):
         receiver, self._over = self, threading.Event()
@@ -38,14 +39,14 @@ class Receiver:
             def log_message(self, *_arguments: Any):
                 return
 
-        self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self._server = ThreadingHTTPServer((self.host, 0), Handler)
         self._server.daemon_threads = True
         self.port = self._server.server_port
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
 
     @property
     def url(self) -> str:
-        return f"http://127.0.0.1:{self.port}/hook/T0KEN"
+        return f"http://{self.host}:{self.port}/hook/T0KEN"
 
     def take(self, request: BaseHTTPRequestHandler):
         body = request.rfile.read(int(request.headers["Content-Length"]))

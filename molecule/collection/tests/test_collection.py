@@ -15,7 +15,8 @@ import pytest
 import site_hosts as site
 
 PAGE = (site.ROOT / "docs/collection.md").read_text()
-ROLES = sorted(path.name for path in (site.ROOT / "roles").iterdir())
+ROLES = sorted(path.name for path in (site.ROOT / "roles").iterdir() if path.name not in ("firewall", "loadbalancer"))
+"""These two change a host's network, which only the hosts of the scenario `address` may do."""
 
 
 def blocks(text: str, language: str) -> list[str]:

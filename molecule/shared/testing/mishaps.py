@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -13,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import outside
 import plays
 from site_hosts import ROOT, eventually
 
@@ -66,6 +68,33 @@ def lost(name: str, host: Any) -> Iterator[None]:
         yield
     finally:
         switch_on(name, host)
+
+
+@contextmanager
+def paused(name: str) -> Iterator[None]:
+    """Suspend every process of the host ``name`` for the duration of the block."""
+    _engine("pause", name)
+    try:
+        yield
+    finally:
+        _engine("unpause", name)
+
+
+@contextmanager
+def unplugged(name: str, *, reconnect: bool = True) -> Iterator[None]:
+    """Take the host ``name`` off its network's bridge, without letting it notice. Needs root."""
+    making.use_own_settings()
+    init = making.first_process(making.find_engine(), plays.inventory().parent.name, name)
+    [inner] = json.loads(outside.enter(init, "net", "ip", "-json", "link", "show", "eth0"))
+    [outer] = [
+        link for link in json.loads(outside.run("ip", "-json", "link")) if link["ifindex"] == inner["link_index"]
+    ]
+    outside.run("ip", "link", "set", outer["ifname"], "nomaster")
+    try:
+        yield
+    finally:
+        if reconnect:
+            outside.run("ip", "link", "set", outer["ifname"], "master", outer["master"])
 
 
 def watch(command: list[str], task: int | str, strike: Callable[[int], None], after: str = "") -> Run:

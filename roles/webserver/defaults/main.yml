@@ -8,7 +8,7 @@ webserver_threads: 16
 webserver_stream_port: "{{ webserver_port | int + 1 }}"
 webserver_stream_threads: 600
 webserver_providers: [local, authkey]
-webserver_url: ""
+webserver_url: "{{ 'https://' ~ canopsis_site_name if canopsis_site_name | default('') else '' }}"
 webserver_logins: {}
 webserver_login_secrets: {}
 webserver_session_lifetime: 28800

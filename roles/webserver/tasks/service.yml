@@ -13,13 +13,9 @@
     ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Restart the web server programs that changed
-  canopsis_supervisor:
-    prefix: "{{ webserver_prefix }}"
-    programs: [webserver, webstream]
-    drifted: "{{ webserver_files is changed }}"
-    written: "{{ webserver_files.paths }}"
-  vars:
-    ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
-  throttle: 1
-  when: webserver_begun.held | default([]) | length > 0
+- name: Restart the web servers one at a time
+  ansible.builtin.include_tasks: restart.yml
+  loop: "{{ ansible_play_batch }}"
+  loop_control:
+    loop_var: webserver_restarting
+  when: webserver_restarting == inventory_hostname and webserver_begun.held | default([]) | length > 0

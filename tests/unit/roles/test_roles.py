@@ -40,6 +40,8 @@ VERBS = {
     "apply",
     "health",
     "expel",
+    "drain",
+    "resume",
     "recover",
     "remove",
 }

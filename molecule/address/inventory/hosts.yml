@@ -1,0 +1,27 @@
+---
+canopsis:
+  vars:
+    test_subnet: 10.90.0.0/24
+    canopsis_tls: true
+    canopsis_firewall: true
+    # An address instead of a name, because the tests' clients run outside the hosts' DNS.
+    canopsis_site_name: 10.90.0.100
+    loadbalancer_virtual_ip: 10.90.0.100
+    loadbalancer_public_port: 8443
+  children:
+    mongodb:
+      hosts: &hosts
+        site1: {test_ip: 10.90.0.11}
+        site2: {test_ip: 10.90.0.12}
+        site3: {test_ip: 10.90.0.13}
+    rabbitmq:
+      hosts: *hosts
+    engines:
+      hosts: *hosts
+    webserver:
+      hosts: *hosts
+    loadbalancer:
+      hosts: *hosts
+spare:
+  hosts:
+    site4: {test_ip: 10.90.0.14}

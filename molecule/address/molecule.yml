@@ -1,0 +1,10 @@
+---
+scenario:
+  test_sequence: [destroy, create, converge, verify, destroy]
+# The tests build on each other.
+verifier:
+  name: testinfra
+  options:
+    exitfirst: true
+    # Shows the slowest page of each failure.
+    r: P

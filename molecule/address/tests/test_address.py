@@ -1,0 +1,218 @@
+"""Clients that know only the site's common address do not notice the loss of a host. They run on this machine."""
+
+import json
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection, HTTPSConnection
+from itertools import count
+from pathlib import Path
+
+import mishaps
+import plays
+import pytest
+import site_hosts as site
+import yaml
+from playwright.sync_api import expect, sync_playwright
+
+from canopsis.transport.connection import connect
+from canopsis.transport.settings import AmqpSettings
+from tests.support.receiver import Receiver
+
+ALL = ("site1", "site2", "site3")
+ADDRESS, THIS_MACHINE = "10.90.0.100", "10.90.0.1"
+ALERTMANAGER_PORT = 9093
+OUTAGE_SECONDS = 30
+CA_FILE = plays.inventory() / "group_vars/canopsis/tls/ca.pem"
+
+
+def request(method, path, body=None, *, key="", port=443):
+    """Send one request to the common address, without a retry, and return its status."""
+    headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {key}"} if key else {})
+    context = ssl.create_default_context(cafile=CA_FILE)
+    with closing(HTTPSConnection(ADDRESS, port, context=context, timeout=60)) as connection:
+        connection.request(method, path, body and json.dumps(body), headers)
+        return connection.getresponse().status
+
+
+def can_connect(host, address, port):
+    return host.run("python3 -c %s", f"import socket; socket.create_connection(('{address}', {port}), 5)").rc == 0
+
+
+@pytest.fixture
+def key(secrets):
+    return secrets["webserver_admin_authkey"]
+
+
+@pytest.fixture
+def pager(key):
+    with closing(Receiver(host=THIS_MACHINE)) as receiver:
+        chat = {"notifier": "slack", "settings": {"url": receiver.url}, "per_minute": 600}
+        assert request("PUT", "/api/v1/receivers/pager", chat, key=key) in (200, 201)
+        rule = {"pattern": {"component": {"$regex": "^failed-"}}, "to": ["pager"], "after": "0s"}
+        assert request("PUT", "/api/v1/notification-rules/page", rule, key=key) in (200, 201)
+        yield receiver
+
+
+@pytest.fixture
+def fire(key, tmp_path):
+    """Run Alertmanager, and yield a function that gives it an alert about a host."""
+    http = {"authorization": {"credentials": key}, "tls_config": {"ca_file": str(CA_FILE)}}
+    webhook = {"url": f"https://{ADDRESS}/api/v1/sources/alertmanager/am1?mapping=2", "http_config": http}
+    route = {"receiver": "canopsis", "group_by": ["..."], "group_wait": "0s"}
+    config = tmp_path / "alertmanager.yml"
+    config.write_text(yaml.dump({"route": route, "receivers": [{"name": "canopsis", "webhook_configs": [webhook]}]}))
+    program = Path(os.environ["CANOPSIS_TEST_PREFIX"], "opt/alertmanager/current/bin/alertmanager")
+    listen = [f"--web.listen-address={THIS_MACHINE}:{ALERTMANAGER_PORT}", "--cluster.listen-address="]
+
+    def is_listening():
+        with socket.socket() as probe:
+            return probe.connect_ex((THIS_MACHINE, ALERTMANAGER_PORT)) == 0
+
+    def post_alert(name):
+        alert = {"labels": {"alertname": "Down", "instance": name, "severity": "critical"}}
+        with closing(HTTPConnection(THIS_MACHINE, ALERTMANAGER_PORT)) as connection:
+            connection.request("POST", "/api/v2/alerts", json.dumps([alert]), {"Content-Type": "application/json"})
+            assert connection.getresponse().status == 200
+
+    with subprocess.Popen([program, f"--config.file={config}", f"--storage.path={tmp_path}", *listen]) as process:
+        try:
+            site.eventually(is_listening, True)
+            yield post_alert
+        finally:
+            process.kill()
+
+
+@pytest.fixture
+def console(secrets):
+    with sync_playwright() as tools:
+        program = shutil.which("chromium-headless-shell")
+        page = tools.chromium.launch(executable_path=program, args=["--no-proxy-server"]).new_page(
+            ignore_https_errors=True
+        )
+        page.goto(f"https://{ADDRESS}/console?screen=alarms")
+        page.get_by_label("Name").fill("admin")
+        page.get_by_label("Password").fill(secrets["webserver_admin_login_password"])
+        page.keyboard.press("Enter")
+        expect(page.locator(".badge")).to_have_class("badge live", timeout=60_000)
+        yield page
+
+
+def test_the_public_port_serves_neither_the_console_nor_the_api():
+    assert request("GET", "/api/v1/healthz") == 200
+    for path in ("/console", "/api/v1/healthz", "/ack/../api/v1/healthz"):
+        assert request("GET", path, port=8443) == 404
+
+
+def test_the_address_serves_amqp(secrets):
+    login = {"user": "webserver", "password": secrets["rabbitmq_webserver_password"]}
+    with closing(connect(AmqpSettings(hosts=((ADDRESS, 5671),), tls=True, ca_file=str(CA_FILE), **login))) as broker:
+        assert broker.version >= (4, 2)
+
+
+def test_another_host_reaches_the_console_but_not_the_cluster_ports(hosts):
+    assert can_connect(hosts["site4"], ADDRESS, 443)
+    open_ports = [port for port in (22, 4369, 5672, 25672, 27017) if can_connect(hosts["site4"], "site1", port)]
+    assert open_ports == [22, 5672]
+
+
+def test_a_rolling_restart_of_the_web_servers_fails_no_request(hosts, key):
+    event = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}
+    before, statuses = [site.pids(hosts[name], "gunicorn") for name in ALL], set()
+    with ThreadPoolExecutor(1) as pool:
+        run = pool.submit(plays.succeed, "playbooks/webserver.yml", "-e", "webserver_threads=15")
+        while not run.done():
+            statuses.add(request("POST", "/api/v1/events", event, key=key))
+            threading.Event().wait(0.1)
+        run.result()
+    assert statuses == {202}
+    assert all(pids != site.pids(hosts[name], "gunicorn") for name, pids in zip(ALL, before, strict=True))
+
+
+@contextmanager
+def powered_off(name, host):
+    # Without the cut, the container's kernel would close its connections, which a dead host cannot do.
+    with mishaps.unplugged(name, reconnect=False):
+        mishaps.switch_off(name)
+    try:
+        yield
+    finally:
+        mishaps.switch_on(name, host)
+
+
+@contextmanager
+def frozen(name, _host):
+    with mishaps.unplugged(name), mishaps.paused(name):
+        yield
+
+
+def cut_off(name, _host):
+    return mishaps.unplugged(name)
+
+
+@pytest.mark.parametrize("failure", [cut_off, frozen, powered_off])
+@pytest.mark.parametrize("victim", ALL)
+def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, victim, failure):
+    names = (f"failed-{time.time_ns()}-{number:02d}" for number in count())
+    fired_at, delays, links = {}, {}, {}
+
+    def find_unpaged():
+        while pager.bodies:
+            page = json.dumps(pager.bodies.pop())
+            for name in (name for name in fired_at.keys() - delays.keys() if name in page):
+                delays[name] = time.monotonic() - fired_at[name]
+                links[name] = re.search(rf"https://{ADDRESS}(/ack/[\w.-]+)", page)[1]
+        return fired_at.keys() - delays.keys()
+
+    def fire_next():
+        fired_at[name := next(names)] = time.monotonic()
+        fire(name)
+        return name
+
+    # Alertmanager then has an open connection, as it would in production.
+    fire_next()
+    site.eventually(find_unpaged, set())
+    with failure(victim, hosts[victim]):
+        for _ in range(OUTAGE_SECONDS):
+            last = fire_next()
+            threading.Event().wait(1)
+            find_unpaged()
+        site.eventually(find_unpaged, set(), 180)
+        sys.stdout.write(f"{victim} {failure.__name__}: the slowest page took {max(delays.values()):.0f} s\n")
+        assert {request("GET", link, port=port) for link in links.values() for port in (443, 8443)} == {200}
+        expect(console.get_by_text(last).first).to_be_attached(timeout=90_000)
+
+    site.eventually(lambda: (site.status(hosts[victim])[0], site.broker_hosts(hosts[victim])), (0, set(ALL)), 120)
+
+
+def test_a_host_joins_through_the_firewall_and_a_second_run_changes_nothing(hosts, tmp_path):
+    inventory = yaml.safe_load((plays.inventory() / "hosts.yml").read_text())
+    inventory["canopsis"]["children"]["engines"] = {"hosts": dict.fromkeys((*ALL, "site4"))}
+    larger = plays.other_inventory(tmp_path, ())
+    (larger / "hosts.yml").write_text(yaml.safe_dump(inventory))
+    assert f"The console is at https://{ADDRESS}." in plays.succeed("site.yml", of=larger)
+    assert can_connect(hosts["site4"], "site1", 27017)
+    assert set(plays.changes(plays.succeed("site.yml", of=larger)).values()) == {0}
+
+
+def test_the_console_is_reachable_while_the_engines_are_down(hosts):
+    for host in hosts.values():
+        site.service(host, "engine-worker", "stop")
+    site.eventually(lambda: request("GET", "/api/v1/readyz"), 503, 120)
+    assert request("GET", "/console") == 200
+
+
+def test_uninstalling_removes_the_address_and_the_firewall(hosts):
+    plays.succeed("playbooks/uninstall.yml", "-e", f"canopsis_confirm_uninstall={site.PREFIX}")
+    for name in ALL:
+        assert "canopsis" not in hosts[name].check_output("nft list tables")
+        assert ADDRESS not in hosts[name].check_output("ip address")
+        assert not hosts[name].file("/etc/haproxy/canopsis.pem").exists
