@@ -53,6 +53,7 @@ class Dispatcher:
         self._followers = FollowerCache()
         self._directory: tuple[Mapping[str, Any], Directory] | None = None
         self._skips_next_beat = False
+        self._has_just_applied_edits = False
         self._undecided: set[str] = set()
         """The alarms whose last round failed."""
 
@@ -67,10 +68,13 @@ class Dispatcher:
             return Effects()
 
         self._followers.begin_beat(now, ctx)
-        edits = self._config.apply_edits(self._rules.current(ctx), self._declared.current(ctx), now, ctx)
-        if edits is not None:
-            edits.more = True
-            return edits
+        # Edits and rounds take turns, so that constant editing cannot hold pages back.
+        if not self._has_just_applied_edits:
+            edits = self._config.apply_edits(self._rules.current(ctx), self._declared.current(ctx), now, ctx)
+            if edits is not None:
+                edits.more = self._has_just_applied_edits = True
+                return edits
+        self._has_just_applied_edits = False
 
         changes = [each for each in unread.changes if each is not alarm_changes.UNREADABLE]
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
