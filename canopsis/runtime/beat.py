@@ -71,6 +71,7 @@ class BeatTask:
     unsent: list[Publication] = field(default_factory=list)
     retry: float = 0.0
     unwritten: Writes = field(default_factory=no_writes)
+    has_lease: bool = False
 
 
 class BeatPublisher:
@@ -235,8 +236,12 @@ class BeatScheduler:
         If another process holds the lease, discard the task's unsent messages and pending writes.
         """
         name, holder = task.engine.name, self._instance.id
-        if leases.take_beat(self._db, name, holder, max(2 * task.interval, self._instance.lease_time)):
+        had_lease, seconds = task.has_lease, max(2 * task.interval, self._instance.lease_time)
+        task.has_lease = (leases.renew_beat if had_lease else leases.take_beat)(self._db, name, holder, seconds)
+        if task.has_lease:
             return True
+        if had_lease:
+            task.engine.forget_beat()
         if task.unsent:
             _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(task.unsent))
             task.unsent.clear()

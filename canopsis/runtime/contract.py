@@ -211,6 +211,9 @@ class Engine:
         """
         return Effects()
 
+    def forget_beat(self) -> None:
+        """Discard the state that ``beat`` has cached, because another instance has run it. Called in its thread."""
+
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Discard the cached state of ``partitions`` (all if None), because another instance may now own them."""
 

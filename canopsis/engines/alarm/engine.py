@@ -223,6 +223,10 @@ class AlarmEngine(Engine):
         effects.write = writes
         return effects
 
+    def forget_beat(self) -> None:
+        self._sweep = WindowSweep(self._windows, self.failed_items)
+        self._grouping = AlarmGrouper(self.failed_items)
+
     def forget(self, partitions: frozenset[int] | None) -> None:
         self._since = inf
         if partitions is None:

@@ -20,7 +20,6 @@ from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
 from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE
-from canopsis.engines.alarm.window_sweep import MAX_BEAT_GAP
 from canopsis.engines.alarm_feed import AlarmFeed, current_alarms
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context
@@ -74,8 +73,8 @@ class AlarmGrouper:
         progress.
         """
         rules = self._live.current(ctx)
-        ran_recently = 0 <= now - self._last_run < MAX_BEAT_GAP
-        reload_all = not ran_recently or rules is not self._rules
+        is_loaded = -inf < self._last_run <= now
+        reload_all = not is_loaded or rules is not self._rules
         if reload_all and is_upgrading(ctx):
             return [], {}
         fields = fields_needed(rules)

@@ -32,9 +32,6 @@ from canopsis.store.mongo.operations import Document
 SWEEP_DELAYS = (0.0, 6.0, 20.0)
 """Seconds after a window change at which to sweep. It repeats because a worker may still be using the old windows."""
 
-MAX_BEAT_GAP = 8.0
-"""After a pause of this many seconds, cached state is rebuilt: another instance may have run the task meanwhile."""
-
 MAX_PATTERNS = 200
 """With more patterns than this, the query loads all open alarms instead."""
 
@@ -75,7 +72,7 @@ class WindowSweep:
         That event makes the alarm engine re-evaluate the alarm.
         """
         windows = self._live.current(ctx, fresh=True)
-        from_scratch = not 0 <= now - self._last_run < MAX_BEAT_GAP
+        from_scratch = not -inf < self._last_run <= now
         were_edited = windows is not self._windows
         if from_scratch or were_edited or now >= self._next_change:
             self._compare(windows, now, from_scratch=from_scratch)

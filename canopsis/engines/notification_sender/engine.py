@@ -56,6 +56,9 @@ class NotificationSender(Engine):
             self._start_turns(now, ctx, beat_began=began)
         return self._dispatcher.dispatch(unread, now, ctx)
 
+    def forget_beat(self) -> None:
+        self._dispatcher = Dispatcher(self._rules, self._directory, self.failed_items)
+
     def close(self) -> None:
         """Wait for running deliveries to record their results, so that the next sender does not repeat them."""
         self._threads.close()

@@ -11,10 +11,8 @@ from canopsis.store.notifications import notices
 
 MIN_GROUP_SIZE = 10
 
-MAX_BEAT_GAP = 8.0
-"""After a longer pause, the dispatcher's lease may have expired, and another sender may have written notices."""
-
-MAX_AGE = 60.0
+MAX_IDLE = 60.0
+"""Seconds after the last change of a follower at which the memory is freed."""
 
 
 class FollowerCache:
@@ -24,18 +22,17 @@ class FollowerCache:
         self._groups: dict[str, dict[str, Problem]] = {}
         """The followers by the id of their cause's notice, and then by alarm id."""
         self._written: list[Notice] = []
-        self._last_beat = self._cleared_at = -inf
+        self._used_at = -inf
 
     def begin_beat(self, now: float, database: StoreAccess) -> None:
         """Read the notices again that the last round has changed. Raises StoreError."""
-        is_valid = 0 <= now - self._last_beat < MAX_BEAT_GAP and now - self._cleared_at < MAX_AGE
-        if not is_valid or not self._groups:
-            self._groups, self._cleared_at = {}, now
-        elif self._written:
-            # If this fails, the next beat clears the cache.
-            self._last_beat = -inf
+        if not self._groups or any(notice.under for notice in self._written):
+            self._used_at = now
+        if not 0 <= now - self._used_at < MAX_IDLE:
+            self._groups = {}
+        if self._groups and self._written:
             self._refresh(database)
-        self._written, self._last_beat = [], now
+        self._written = []
 
     def invalidate(self, written: Iterable[Notice]) -> None:
         self._written += written

@@ -133,7 +133,7 @@ def forget_dead(db: Store, max_age: float) -> int:
 
 def take(db: Store, name: str, holder: str, seconds: float) -> bool:
     """Acquire or renew a lease for ``seconds``. Return False if another holder has it. Raises StoreError."""
-    until = {"$dateAdd": {"startDate": "$$NOW", "unit": "millisecond", "amount": int(seconds * 1000)}}
+    until = _from_now(seconds)
     free = {"$or": [{"holder": holder}, {"$expr": {"$lte": ["$until", "$$NOW"]}}]}
     with store_errors(f"taking {name}"):
         change: list[Document] = [{"$set": {"holder": {"$literal": holder}, "until": until}}]
@@ -149,6 +149,10 @@ def take(db: Store, name: str, holder: str, seconds: float) -> bool:
     return made.upserted_id is not None
 
 
+def _from_now(seconds: float) -> Document:
+    return {"$dateAdd": {"startDate": "$$NOW", "unit": "millisecond", "amount": int(seconds * 1000)}}
+
+
 def release(db: Store, name: str, holder: str) -> None:
     """Release a lease, if ``holder`` has it. Raises StoreError."""
     with store_errors(f"releasing {name}"):
@@ -158,6 +162,13 @@ def release(db: Store, name: str, holder: str) -> None:
 def take_beat(db: Store, engine: str, holder: str, seconds: float) -> bool:
     """Acquire or renew the lease on an engine's periodic job. Return False if another instance holds it."""
     return take(db, f"beat:{engine}", holder, seconds)
+
+
+def renew_beat(db: Store, engine: str, holder: str, seconds: float) -> bool:
+    """Extend the lease on a periodic job, even if it has expired. Return False if another instance has had it since."""
+    own = {"_id": f"beat:{engine}", "holder": holder}
+    with store_errors(f"renewing the beat of {engine}"):
+        return bool(db[COLLECTION].update_one(own, [{"$set": {"until": _from_now(seconds)}}]).matched_count)
 
 
 def release_beat(db: Store, engine: str, holder: str) -> None:

@@ -217,6 +217,13 @@ def test_the_periodic_task_lease_of_a_dead_process_expires(store):
     assert not leases.take_beat(store, "alarm", "dead", 60)
 
 
+def test_an_expired_lease_is_renewed_only_if_nobody_else_has_had_it(store):
+    assert leases.take_beat(store, "alarm", "slow", 0)
+    assert leases.renew_beat(store, "alarm", "slow", 0)
+    assert leases.take_beat(store, "alarm", "two", 0)
+    assert not leases.renew_beat(store, "alarm", "slow", 60)
+
+
 def test_periodic_task_leases_are_not_listed_as_instances(store):
     leases.take_beat(store, "alarm", "one", 60)
     assert leases.all_instances(store) == []

@@ -412,18 +412,27 @@ def test_a_change_in_a_group_does_not_overtake_its_queued_followers(outage, monk
     assert [each.state for each in unread] == [2] * 120 + [0]
 
 
-def test_the_sender_reads_each_follower_of_a_growing_group_once(outage, monkeypatch):
+def test_a_problem_is_paged_although_a_rule_is_saved_before_every_beat(site):
+    site.checks(2, ["far/disk"])
+    dispatch = site.beats.pop("dispatcher")
+    for number in range(10):
+        site.save("notification-rule", "other", pattern={"component": f"host{number}"}, to=["pager"])
+        write.apply(site.db, dispatch(site.now, StoreContext(site.db, site.now)).write)
+    assert site.messages() == ["pager: [critical] far/disk: opened"]
+
+
+@pytest.mark.parametrize("seconds_per_beat", [1, 10])
+def test_the_sender_reads_each_follower_of_a_growing_group_once(outage, monkeypatch, seconds_per_beat):
     read, problem_of = [], notices._problem_of
     monkeypatch.setattr(notices, "_problem_of", lambda document: read.append(document["_id"]) or problem_of(document))
     for service in SERVICES:
         outage.checks(2, on_each_host(service))
-        outage.run(1)
+        outage.wait(seconds_per_beat)
     outage.run(6)
     assert len(read) == len(set(read)) == 480
 
 
-@pytest.mark.parametrize("by_another_sender", [False, True])
-def test_followers_that_have_recovered_are_not_escalated(outage, by_another_sender):
+def test_followers_that_have_recovered_are_not_escalated(outage):
     steps = [{"after": "30s", "to": ["boss@example.org"]}]
     outage.save("notification-rule", "web", pattern={"resource": "http", "state": 2}, to=["pager"], escalate=steps)
     outage.checks(2, on_each_host("http"))
@@ -431,13 +440,8 @@ def test_followers_that_have_recovered_are_not_escalated(outage, by_another_send
     outage.messages()
     outage.act("comment", SWITCH, output="looking")
     outage.run(2)
-    first_sender = outage.beats["dispatcher"]
-    if by_another_sender:
-        outage.restart()
     outage.checks(0, on_each_host("http"))
-    outage.run(10)
-    outage.beats["dispatcher"] = first_sender
-    outage.run(20)
+    outage.run(30)
     assert [each for each in outage.messages() if each.startswith("boss")] == []
 
 

@@ -44,6 +44,7 @@ class FakeEngine(Engine):
     forgotten: list[frozenset[int] | None] = field(default_factory=list)
     beats: list[Effects] = field(default_factory=list)
     beaten: int = 0
+    forgotten_beats: int = 0
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         self.batches.append(batch)
@@ -55,6 +56,9 @@ class FakeEngine(Engine):
 
     def forget(self, partitions: frozenset[int] | None):
         self.forgotten.append(partitions)
+
+    def forget_beat(self):
+        self.forgotten_beats += 1
 
 
 @dataclass

@@ -76,6 +76,7 @@ def leases(monkeypatch):
     fake = FakeLeases()
     for name in ("announce", "instances", "withdraw", "forget_dead", "take_beat", "release_beat", "begin", "fail"):
         monkeypatch.setattr(assignment.leases, name, getattr(fake, name))
+    monkeypatch.setattr(assignment.leases, "renew_beat", fake.take_beat)
     return fake
 
 
@@ -331,7 +332,8 @@ class TestBeats:
         self, servers, monkeypatch, renewals, done
     ):
         answers = iter([True] * renewals)
-        monkeypatch.setattr(assignment.leases, "take_beat", lambda *_who: next(answers, False))
+        for name in ("take_beat", "renew_beat"):
+            monkeypatch.setattr(assignment.leases, name, lambda *_who: next(answers, False))
         sent = Publication("canopsis.events", "k", b"{}")
         effects = Effects(write=dict(WRITES), publish=[sent], more=True)
         engine, publishing = FakeEngine("alarm", beats=[effects, effects]), FakePublishing()
@@ -340,6 +342,7 @@ class TestBeats:
         made.turn(now + 2 * RETRY_SECONDS)
         written = sum(1 for each in servers.write.applied if each)
         assert (written, publishing.published.count(sent)) == done
+        assert engine.forgotten_beats == 1
 
     def test_an_engine_without_a_periodic_task_publishes_metrics_and_takes_no_lease(self, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
