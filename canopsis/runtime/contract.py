@@ -211,6 +211,10 @@ class Engine:
         """
         return Effects()
 
+    def urgency_filter(self, ctx: Context) -> Callable[[Sequence[Event]], Sequence[bool]] | None:  # noqa: ARG002
+        """In a storm, return a function that says for each waiting event whether it may pass other entities' events."""
+        return None
+
     def forget_beat(self) -> None:
         """Discard the state that ``beat`` has cached, because another instance has run it. Called in its thread."""
 

@@ -32,6 +32,7 @@ from canopsis.runtime.messages.poison_messages import (
     is_suspect,
     key_of,
 )
+from canopsis.runtime.messages.read_ahead import FindUrgent, ReadAhead
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.partitions.assignment import Lease
@@ -149,6 +150,12 @@ class Runner:
     def max_messages(self) -> int:
         """Return how many broker messages to read at once."""
         return self.intake.pace.messages() * (OVERLAPPING_BATCHES if self.overlaps_writes else 1)
+
+    def urgency_filter(self) -> FindUrgent | None:
+        """Return the function that picks the events which may pass a storm, or None if there is no storm."""
+        ctx = StoreContext(self._db)
+        filters = (stage.engine.urgency_filter(ctx) for stage in self._pipeline.stages)
+        return next(filter(None, filters), None) if self.overlaps_writes else None
 
     def handle(
         self, deliveries: Sequence[Delivery], outbox: Outbox, alive: Callable[[], object]
@@ -293,6 +300,10 @@ class Runner:
         self._fences = self._losses = 0
         seconds = sum(tally.seconds for tally in outcome.tallies.values())
         self.intake.pace.learn(batch.messages, taken.incoming(outcome), seconds)
+        self.count(batch)
+
+    def count(self, batch: ProcessedBatch) -> None:
+        taken, outcome = batch.taken, batch.outcome
         taken.time_in(outcome, time.time())
         self._counters.add(outcome.tallies)
         self._counters.sources.add(outcome.counts)
@@ -374,6 +385,7 @@ class _Session:
         self._outbox, self._consumer = runner.session_parts(connection)
         self._restored = time.monotonic()
         self._batcher = Batcher()
+        self._read_ahead = ReadAhead()
         self._unacknowledged: list[Delivery] = []
         self._uncounted: list[ProcessedBatch] = []
         self._bytes_in_progress = 0
@@ -388,6 +400,10 @@ class _Session:
             if runner.running() or has_changed:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
+            if find_urgent := runner.urgency_filter():
+                self._pass_storm(find_urgent)
+                # A new problem waits for the batch in progress.
+                limit = runner.intake.pace.messages()
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
             runner.polled_at = time.monotonic()
             deliveries = self._consumer.gather(limit, wait)
@@ -406,6 +422,27 @@ class _Session:
                     runner.rest(begun + pause - time.monotonic())
         self._flush_and_ack()
         self._consumer.close()
+
+    def _pass_storm(self, find_urgent: FindUrgent) -> None:
+        """Process the urgent events among the waiting messages. If that fails, they keep their place."""
+        runner, consumer = self._runner, self._consumer
+        consumer.receive()
+        try:
+            splits = self._read_ahead.split(consumer.buffered, find_urgent)
+            batches = runner.handle([split.urgent for split in splits], self._outbox, self._alive) if splits else []
+        except Fenced as error:
+            runner.fenced(error)
+            consumer.give_back()
+        except TransportError:
+            raise
+        except Exception as error:  # noqa: BLE001 - the normal path waits for the database, and isolates bad events
+            _LOG.warning("events cannot pass the storm, and wait for their turn: %s", reason_of(error))
+            runner.forget()
+        else:
+            self._outbox.release()
+            consumer.ack_buffered(self._read_ahead.remove(splits))
+            for batch in batches:
+                runner.count(batch)
 
     def _report_backlog(self) -> None:
         """Update the backlog estimate. Announce falling behind or catching up at once, as the API throttles on it."""

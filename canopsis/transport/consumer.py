@@ -100,6 +100,18 @@ class Consumer:
         count = min(max_messages, len(self._ready))
         return [self._ready.popleft() for _ in range(count)]
 
+    def receive(self) -> None:
+        """Add all messages that have arrived to ``buffered``. The prefetch limits them. Raises TransportError."""
+        while self._connection.serve():
+            pass
+
+    def ack_buffered(self, deliveries: Iterable[Delivery]) -> None:
+        """Remove messages from ``buffered`` and acknowledge them, but not the earlier ones. Raises TransportError."""
+        with self._connection.errors("cannot acknowledge"):
+            for delivery in deliveries:
+                self._ready.remove(delivery)
+                self._subscriptions[delivery.queue].channel.basic_ack(delivery.tag)
+
     def ack(self, deliveries: Iterable[Delivery]) -> None:
         """Acknowledge ``deliveries`` and all earlier messages from the same queues.
 

@@ -223,6 +223,10 @@ class AlarmEngine(Engine):
         effects.write = writes
         return effects
 
+    def urgency_filter(self, ctx: Context) -> Callable[[Sequence[Event]], Sequence[bool]] | None:
+        outage = self._storms.current_outage(ctx.now)
+        return partial(outage.find_urgent, ctx=ctx) if outage.down_hosts else None
+
     def forget_beat(self) -> None:
         self._sweep = WindowSweep(self._windows, self.failed_items)
         self._grouping = AlarmGrouper(self.failed_items)

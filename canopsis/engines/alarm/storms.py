@@ -20,6 +20,7 @@ from canopsis.core.events.event import Event
 from canopsis.core.grouping import rule as grouping_rule
 from canopsis.core.grouping.down_hosts import DownHosts
 from canopsis.engines.alarm.host_checks import HostChecks
+from canopsis.engines.alarm.outage import Outage
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Batch, Context
 from canopsis.runtime.failed_items import FailedItems
@@ -31,6 +32,9 @@ MIN_OPENINGS = 50
 
 HOST_CHECKS_KEPT = 30.0
 """Seconds for which the batches of a storm share their lookups of host checks."""
+
+OUTAGE_KEPT = 30.0
+"""Seconds after a storm's last batch for which other events may pass those of its hosts."""
 
 
 class CachedEntity(Protocol):
@@ -44,11 +48,13 @@ class StormBatch:
 
     down_hosts: DownHosts
     ok_hosts: Mapping[str, float]
+    outage: Outage
 
     def group(self, change: Change, now: float) -> Change:
         """Return the change, with the cause added if it opens an alarm behind a down host."""
         if change.kind == "opened" and (cause := self.down_hosts.find_cause(change.alarm, self.ok_hosts)):
             change = open_as_follower(change, cause, now)
+            self.outage.down_hosts.update((cause.name, cause.detail))
         if change.alarm.resource is None and change.kind != "seen":
             self.down_hosts.update(change.alarm)
         return change
@@ -63,7 +69,13 @@ class StormLookups:
         self._failed = FailedItems()
         self._host_checks = HostChecks()
         self._parents_failed_at: dict[str, float] = {}
-        self._cleared_at = -inf
+        self._cleared_at = self._last_storm_at = -inf
+        self._outage = Outage()
+
+    def current_outage(self, now: float) -> Outage:
+        if not 0 <= now - self._last_storm_at < OUTAGE_KEPT:
+            self._outage = Outage()
+        return self._outage
 
     def load(self, batch: Batch, changing: Sequence[Event], ctx: Context) -> StormBatch | None:
         """Return the hosts' state, or None if ``changing`` is no storm or no host has an alarm. Raises StoreError."""
@@ -94,7 +106,8 @@ class StormLookups:
         for event in batch.events:
             if event.resource is None and type(event) is Check and not event.state:
                 ok_hosts[event.component] = max(event.timestamp, ok_hosts.get(event.component, 0.0))
-        return StormBatch(down_hosts, ok_hosts)
+        outage, self._last_storm_at = self.current_outage(ctx.now), ctx.now
+        return StormBatch(down_hosts, ok_hosts, outage)
 
     def _find_alarms(self, hosts: Collection[str], ctx: Context) -> list[Alarm]:
         entity_ids = [id_of(host) for host in hosts]

@@ -71,6 +71,25 @@ def test_a_worker_that_is_killed_in_a_backlog_applies_each_event_once(site):
     assert_applied_once(site, event_ids, 6)
 
 
+def test_another_problem_passes_a_storm_and_is_applied_once_if_the_worker_dies(site):
+    hosts = [check(f"host{host}", 0, parents=["switch"]) for host in range(HOSTS)]
+    site.start()
+    with closing(Feed(site.broker.settings())) as feed:
+        feed.events([*hosts, check("switch", 2)], size=200)
+        site.await_count(HOSTS + 1, connector="test")
+        storm = [check(f"host{host}", 2, resource=f"check{number}") for number in range(10) for host in range(HOSTS)]
+        feed.events([*storm, *(check("far", state, resource="disk") for state in (1, 2))], size=500)
+    eventually(lambda: site.db.alarms.find_one({"component": "far", "state": 2}), 120)
+    site.chain.processes["worker"].kill()
+    assert site.db.alarms.count_documents({}) < len(storm) * 0.75
+
+    site.chain.add("worker")
+    eventually(lambda: site.db.alarms.count_documents({"connector": "test"}) == len(storm) + 2, 300)
+    site.await_count(HOSTS + len(storm) + 3, connector="test")
+    steps = steps_of(site.db, site.db.alarms.find_one({"component": "far"}))
+    assert [step["value"] for step in steps if step["type"] in ("stateinc", "statedec")] == [1, 2]
+
+
 @pytest.fixture
 def sharded_site(rabbitmq, tmp_path):
     with sharded_cluster(tmp_path) as router, client.opened(with_long_timeout(router.settings())) as db:

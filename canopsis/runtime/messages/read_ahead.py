@@ -1,0 +1,76 @@
+"""Lets other problems pass a storm: takes their events out of the messages that wait in this process.
+
+The events of one entity keep their order. A message is acknowledged only when all its events are processed, so after a
+crash those that went first are delivered again, and recognised as duplicates.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from copy import copy
+from dataclasses import dataclass
+
+import msgspec
+
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.events.event import Event
+from canopsis.errors import InvalidEvent
+from canopsis.transport.consumer import Delivery
+
+MAX_URGENT_EVENTS = 2000
+"""A normal batch follows after about this many, so that the storm's own events cannot starve."""
+
+FindUrgent = Callable[[Sequence[Event]], Sequence[bool]]
+
+
+@dataclass(frozen=True, slots=True)
+class SplitMessage:
+    """A message, a copy with only its urgent events, and the body that is left: empty if all events are urgent."""
+
+    original: Delivery
+    urgent: Delivery
+    rest: bytes
+
+
+class ReadAhead:
+    def __init__(self) -> None:
+        self._entities: dict[Delivery, set[str]] = {}
+        """The entities with events in each waiting message that was already examined."""
+
+    def split(self, waiting: Sequence[Delivery], find_urgent: FindUrgent) -> list[SplitMessage]:
+        """Examine the new messages among all that wait, in order. Return those that have urgent events."""
+        self._entities = {message: self._entities[message] for message in waiting if message in self._entities}
+        blocked = set[str]().union(*self._entities.values())
+        splits: list[SplitMessage] = []
+        urgent_count = 0
+        for message in (message for message in waiting if message not in self._entities):
+            # A redelivered message may have crashed a process, so only the normal path handles it.
+            if message.redelivered or urgent_count >= MAX_URGENT_EVENTS:
+                break
+            try:
+                events = decode_batch(message.body)
+            except InvalidEvent:
+                break
+            urgent, rest = [], []
+            bodies = msgspec.json.decode(message.body, type=list[msgspec.Raw])
+            for event, body, is_urgent in zip(events, bodies, find_urgent(events), strict=True):
+                if is_urgent and event.entity_id not in blocked:
+                    urgent.append(body)
+                else:
+                    rest.append(body)
+                    blocked.add(event.entity_id)
+            # Until ``remove`` is called, the urgent events are still in the message.
+            self._entities[message] = {event.entity_id for event in events}
+            if urgent:
+                part = copy(message)
+                part.body = msgspec.json.encode(urgent)
+                splits.append(SplitMessage(message, part, msgspec.json.encode(rest) if rest else b""))
+                urgent_count += len(urgent)
+        return splits
+
+    def remove(self, processed: Sequence[SplitMessage]) -> list[Delivery]:
+        """Take the urgent events out of their messages. Return the messages that have no others."""
+        for split in (split for split in processed if split.rest):
+            split.original.body = split.rest
+            self._entities[split.original] = {event.entity_id for event in decode_batch(split.rest)}
+        return [split.original for split in processed if not split.rest]

@@ -1,0 +1,58 @@
+"""Urgent events pass other entities' events, and never those of their own entity."""
+
+import msgspec
+import pytest
+
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.runtime.messages.read_ahead import ReadAhead
+from tests.support.logged import made
+from tests.unit.runtime.runtime_fakes import delivery
+
+
+def message(*event_ids):
+    """Return a message of checks. The first letter of an id is the host."""
+    return delivery("queue", msgspec.json.encode([made(each, 1e9, component=each[0]) for each in event_ids]))
+
+
+def find_urgent(events):
+    return [event.event_id.endswith("-urgent") for event in events]
+
+
+def ids(messages):
+    return [event.event_id for each in messages for event in decode_batch(each.body)]
+
+
+def pass_storm(read_ahead, waiting):
+    splits = read_ahead.split(waiting, find_urgent)
+    for emptied in read_ahead.remove(splits):
+        waiting.remove(emptied)
+    return ids(split.urgent for split in splits)
+
+
+def test_urgent_events_leave_their_messages_and_the_others_keep_their_order():
+    waiting = [message("a1", "x1-urgent", "b1"), message("y1-urgent"), message("c1")]
+    assert pass_storm(ReadAhead(), waiting) == ["x1-urgent", "y1-urgent"]
+    assert ids(waiting) == ["a1", "b1", "c1"]
+
+
+def test_an_urgent_event_waits_until_the_earlier_events_of_its_entity_are_processed():
+    read_ahead, waiting = ReadAhead(), [message("a1", "a2-urgent")]
+    assert pass_storm(read_ahead, waiting) == []
+    waiting.append(message("a3-urgent"))
+    assert pass_storm(read_ahead, waiting) == []
+    assert pass_storm(read_ahead, [message("a4-urgent")]) == ["a4-urgent"]
+
+
+def test_an_urgent_event_whose_processing_failed_keeps_its_place():
+    read_ahead, waiting = ReadAhead(), [message("x1-urgent")]
+    read_ahead.split(waiting, find_urgent)
+    waiting.append(message("x2-urgent"))
+    assert pass_storm(read_ahead, waiting) == []
+    assert ids(waiting) == ["x1-urgent", "x2-urgent"]
+
+
+@pytest.mark.parametrize(("field", "value"), [("redelivered", True), ("body", b"[{")])
+def test_nothing_passes_a_redelivered_or_unreadable_message(field, value):
+    waiting = [message("x1-urgent"), message("x2-urgent")]
+    setattr(waiting[0], field, value)
+    assert pass_storm(ReadAhead(), waiting) == []
