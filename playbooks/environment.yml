@@ -29,7 +29,7 @@
     - name: Set up certificates on the controller
       ansible.builtin.import_role:
         name: tls
-        tasks_from: begin
+        tasks_from: prepare
       when: canopsis_tls | default(false) | bool
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd, gateway]
 
@@ -55,7 +55,7 @@
     - name: Install the certificates
       ansible.builtin.import_role:
         name: tls
-        tasks_from: settle
+        tasks_from: install
       when: canopsis_tls | default(false) | bool
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd, gateway]
 

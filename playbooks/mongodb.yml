@@ -17,7 +17,7 @@
     - name: Configure and start mongod
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: begin
+        tasks_from: start
       tags: [mongodb]
 
 - name: Restart MongoDB one host at a time
@@ -40,5 +40,5 @@
     - name: Form the replica set, create the users and check mongod
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: settle
+        tasks_from: initialize
       tags: [mongodb]

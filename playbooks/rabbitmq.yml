@@ -17,7 +17,7 @@
     - name: Configure and start the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: begin
+        tasks_from: start
       tags: [rabbitmq]
 
 # Join before restarting: a cluster of three brokers tolerates one being down, but a cluster of two does not.
@@ -52,5 +52,5 @@
     - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: settle
+        tasks_from: initialize
       tags: [rabbitmq]

@@ -74,7 +74,7 @@
     - name: Simulate the removal of the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: expel
+        tasks_from: remove_members
       check_mode: true
       run_once: true
       when: canopsis_target in groups['rabbitmq']
@@ -89,7 +89,7 @@
     - name: Simulate the removal of the member
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: expel
+        tasks_from: remove_members
       check_mode: true
       run_once: true
       when: canopsis_target in groups['mongodb']
@@ -153,7 +153,7 @@
     - name: Remove the broker from the cluster
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: expel
+        tasks_from: remove_members
       run_once: true
       when: canopsis_target in groups['rabbitmq']
       vars:
@@ -184,7 +184,7 @@
     - name: Remove the member from the replica set
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: expel
+        tasks_from: remove_members
       run_once: true
       when: canopsis_target in groups['mongodb']
       vars:

@@ -36,7 +36,7 @@
     - name: Configure and start the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: begin
+        tasks_from: start
       tags: [rabbitmq]
 
 - name: Configure and start MongoDB
@@ -47,7 +47,7 @@
     - name: Configure and start mongod
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: begin
+        tasks_from: start
       tags: [mongodb]
 
 - name: Restart MongoDB one host at a time
@@ -70,7 +70,7 @@
     - name: Form the replica set, create the users and check mongod
       ansible.builtin.import_role:
         name: mongodb
-        tasks_from: settle
+        tasks_from: initialize
       tags: [mongodb]
 
 # Join before restarting: a cluster of three brokers tolerates one being down, but a cluster of two does not.
@@ -105,7 +105,7 @@
     - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: settle
+        tasks_from: initialize
       tags: [rabbitmq]
 
 - name: Deploy the engines

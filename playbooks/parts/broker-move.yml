@@ -29,7 +29,7 @@
     - name: Remove the first broker from the old cluster
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: expel
+        tasks_from: remove_members
       vars:
         rabbitmq_expelled: "{{ [upgrade_plan.first] | select | canopsis_nodes(hostvars) }}"
       when: inventory_hostname == upgrade_plan.keeper and upgrade_plan.first in upgrade_plan.old
@@ -46,7 +46,7 @@
         - name: Start the first broker
           ansible.builtin.import_role:
             name: rabbitmq
-            tasks_from: begin
+            tasks_from: start
 
         - name: Wait for the first broker to start
           ansible.builtin.command:
@@ -89,7 +89,7 @@
     - name: Start the other brokers
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: begin
+        tasks_from: start
 
     - name: Join the other brokers to the new cluster
       ansible.builtin.import_role:
@@ -123,7 +123,7 @@
     - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
-        tasks_from: settle
+        tasks_from: initialize
 
     - name: Mark the broker migration as finished
       ansible.builtin.file:

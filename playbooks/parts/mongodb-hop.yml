@@ -19,7 +19,7 @@
         - name: Configure and start mongod
           ansible.builtin.import_role:
             name: mongodb
-            tasks_from: begin
+            tasks_from: start
 
 - name: Restart MongoDB one host at a time
   hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"

@@ -20,7 +20,7 @@ argument_specs:
       mongodb_sync_seconds: {type: int, description: "Seconds to wait for the initial sync of a new or wiped member."}
       mongodb_local: {type: str, description: "Loopback address of mongod, used to create the first administrator."}
       mongodb_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
-      mongodb_expelled: {type: list, elements: str, description: "Members that expel removes from the set, as host:port."}
+      mongodb_expelled: {type: list, elements: str, description: "Members that remove_members removes from the set, as host:port."}
       mongodb_source:
         type: str
         choices: [conda-forge, apt, archive, system, wheel]
@@ -36,9 +36,14 @@ argument_specs:
       mongodb_admin_password: {type: str, required: true, no_log: true, description: Password of the administrator.}
       mongodb_engines_password: {type: str, required: true, no_log: true, description: Password of the user engines.}
       mongodb_webserver_password: {type: str, required: true, no_log: true, description: Password of the user webserver.}
-  begin: *all
-  settle: *all
-  expel: *all
+  start: *all
+  initialize: *all
+  remove_members: *all
   recover: *all
   restart: *all
+  wait_for_quorum: *all
+  # Earlier names, for existing playbooks.
+  begin: *all
+  settle: *all
   spare: *all
+  expel: *all

@@ -1,6 +1,3 @@
 ---
-- name: Form the replica set and create its users
-  ansible.builtin.import_tasks: cluster.yml
-
-- name: Check that mongod is healthy
-  ansible.builtin.import_tasks: health.yml
+- name: Run the entry point by its current name
+  ansible.builtin.import_tasks: initialize.yml

@@ -1,9 +1,3 @@
 ---
-# Run this before stopping the member.
-- name: Wait until every other member is healthy
-  canopsis_members:
-    members: "{{ mongodb_members }}"
-    own: "{{ mongodb_address }}:{{ mongodb_port }}"
-    tls_ca: "{{ mongodb_tls_ca }}"
-  vars:
-    ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
+- name: Run the entry point by its current name
+  ansible.builtin.import_tasks: wait_for_quorum.yml

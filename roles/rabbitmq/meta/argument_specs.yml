@@ -15,7 +15,7 @@ argument_specs:
       rabbitmq_nodename: {type: str, description: "Node name; default: rabbit@ plus canopsis_address if it is a name, else the host name."}
       rabbitmq_nodes: {type: list, elements: str, description: "Names of the nodes of the cluster; default: the group rabbitmq."}
       rabbitmq_reset_hosts: {type: list, elements: str, description: "Nodes that may lose their data when they join the cluster."}
-      rabbitmq_expelled: {type: list, elements: str, description: Nodes that expel removes from the cluster.}
+      rabbitmq_expelled: {type: list, elements: str, description: Nodes that remove_members removes from the cluster.}
       rabbitmq_lost: {type: list, elements: str, description: "Permanently lost nodes, which recover removes."}
       rabbitmq_cluster_name: {type: str, description: Name of the cluster.}
       rabbitmq_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}
@@ -38,10 +38,15 @@ argument_specs:
       rabbitmq_engines_password: {type: str, required: true, no_log: true, description: Password of the user engines.}
       rabbitmq_webserver_password: {type: str, required: true, no_log: true, description: Password of the user webserver.}
       rabbitmq_collectd_password: {type: str, required: true, no_log: true, description: Password of the user collectd.}
-  begin: *all
+  start: *all
   cluster: *all
-  settle: *all
-  expel: *all
+  initialize: *all
+  remove_members: *all
   restart: *all
   recover: *all
+  wait_for_quorum: *all
+  # Earlier names, for existing playbooks.
+  begin: *all
+  settle: *all
   spare: *all
+  expel: *all

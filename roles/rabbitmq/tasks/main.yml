@@ -1,6 +1,6 @@
 ---
 - name: Configure and start the broker
-  ansible.builtin.import_tasks: begin.yml
+  ansible.builtin.import_tasks: start.yml
 
 - name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
@@ -9,4 +9,4 @@
   ansible.builtin.import_tasks: restart.yml
 
 - name: Create the users and check the broker
-  ansible.builtin.import_tasks: settle.yml
+  ansible.builtin.import_tasks: initialize.yml

@@ -1,7 +1,7 @@
 ---
 # Use in a play with serial: 1, so that only one broker is down at a time. Does nothing unless a running broker has changed.
 - name: Wait until this broker can stop safely
-  ansible.builtin.import_tasks: spare.yml
+  ansible.builtin.import_tasks: wait_for_quorum.yml
   when: rabbitmq_begun.held | default([]) | length > 0
 
 - name: Restart the broker

@@ -1,7 +1,3 @@
 ---
-- name: Set up the users
-  ansible.builtin.import_tasks: users.yml
-  tags: [rabbitmq_users, rabbitmq_policies]
-
-- name: Check that the broker is healthy
-  ansible.builtin.import_tasks: health.yml
+- name: Run the entry point by its current name
+  ansible.builtin.import_tasks: initialize.yml

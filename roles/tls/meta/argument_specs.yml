@@ -18,5 +18,8 @@ argument_specs:
         {type: str, description: "File on the controller with the host certificate and its chain; used with tls_ca_file."}
       tls_key: {type: str, description: "File on the controller with the unencrypted private key of tls_certificate."}
   observe: *all
+  prepare: *all
+  install: *all
+  # Earlier names, for existing playbooks.
   begin: *all
   settle: *all

@@ -1,4 +1,3 @@
 ---
-# Runs on the controller, so an error ends the play before any host is changed.
-- name: Set up the certificates
-  ansible.builtin.import_tasks: sources.yml
+- name: Run the entry point by its current name
+  ansible.builtin.import_tasks: prepare.yml

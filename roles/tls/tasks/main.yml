@@ -3,7 +3,7 @@
   ansible.builtin.import_tasks: observe.yml
 
 - name: Prepare the certificates on the controller
-  ansible.builtin.import_tasks: begin.yml
+  ansible.builtin.import_tasks: prepare.yml
 
 - name: Install the certificates on the host
-  ansible.builtin.import_tasks: settle.yml
+  ansible.builtin.import_tasks: install.yml

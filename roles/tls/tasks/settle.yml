@@ -1,3 +1,3 @@
 ---
-- name: Install the certificates
-  ansible.builtin.import_tasks: configure.yml
+- name: Run the entry point by its current name
+  ansible.builtin.import_tasks: install.yml

@@ -28,13 +28,13 @@
 - name: Wait until this host's mongod can stop safely
   ansible.builtin.import_role:
     name: mongodb
-    tasks_from: spare
+    tasks_from: wait_for_quorum
   when: "'mongodb' in group_names and (upgrade_running.results | first).rc == 0"
 
 - name: Wait until this host's broker can stop safely
   ansible.builtin.import_role:
     name: rabbitmq
-    tasks_from: spare
+    tasks_from: wait_for_quorum
   when: "'rabbitmq' in group_names and (upgrade_running.results | last).rc == 0"
 
 - name: Mark this host's upgrade as started

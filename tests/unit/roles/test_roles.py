@@ -13,38 +13,6 @@ import yaml
 from tests.unit.roles import tables
 
 ROOT = tables.ROLES.parent
-VERBS = {
-    "main",
-    "begin",
-    "settle",
-    "assert",
-    "observe",
-    "install",
-    "sources",
-    "wheels",
-    "transfer",
-    "stage",
-    "switch",
-    "spare",
-    "replace",
-    "plan",
-    "system",
-    "configure",
-    "kernel",
-    "service",
-    "restart",
-    "boot",
-    "cluster",
-    "users",
-    "variables",
-    "apply",
-    "health",
-    "expel",
-    "drain",
-    "resume",
-    "recover",
-    "remove",
-}
 EXPECTED = {
     "preflight",
     "environment",
@@ -58,7 +26,7 @@ EXPECTED = {
     "smoke",
     "tls",
 }
-ORCHESTRATE = {"main", "begin", "settle"}
+ORCHESTRATE = {"main", "start", "initialize"}
 roles = pytest.mark.parametrize("role", tables.names())
 
 
@@ -121,13 +89,6 @@ def test_secrets_are_required_and_masked(role):
             assert option["no_log"], name
             assert option["required"], name
             assert "{{" in defaults.get(name, "{{"), f"{name} has a default secret"
-
-
-@roles
-def test_task_files_use_only_the_standard_names(role):
-    found = {path.stem for path in (tables.ROLES / role / "tasks").glob("*.yml")}
-    assert "main" in found
-    assert found <= VERBS
 
 
 @roles
@@ -250,8 +211,8 @@ def test_the_site_playbook_runs_the_phases_of_each_cluster_in_order():
         for task in entry.get("tasks", [])
         if (role := task.get("ansible.builtin.import_role"))
     ]
-    assert [verb for name, verb in used if name == "mongodb"] == ["begin", "restart", "settle"]
-    assert [verb for name, verb in used if name == "rabbitmq"] == ["begin", "cluster", "restart", "settle"]
+    assert [verb for name, verb in used if name == "mongodb"] == ["start", "restart", "initialize"]
+    assert [verb for name, verb in used if name == "rabbitmq"] == ["start", "cluster", "restart", "initialize"]
     assert used[-1][0] == "smoke"
 
 

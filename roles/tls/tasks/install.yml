@@ -1,0 +1,3 @@
+---
+- name: Install the certificates
+  ansible.builtin.import_tasks: configure.yml
