@@ -100,7 +100,7 @@ class Process:
 
     def run(self) -> None:
         """Process messages until ``stop`` is set, then release the leases."""
-        self._health.say(f"starting {', '.join(self._engines)}")
+        self._health.set_state(f"starting {', '.join(self._engines)}")
         if not self._await_database():
             return
         self._lease.start()
@@ -115,7 +115,7 @@ class Process:
             for engine, _ in self._engines.values():
                 engine.close()
             self._lease.end(_failure(sys.exception()))
-            self._health.say("stopped")
+            self._health.set_state("stopped")
 
     def _await_database(self) -> bool:
         """Wait until the database is reachable and migrated. Returns False if the process is stopped first."""
@@ -125,9 +125,9 @@ class Process:
                     leases.note_chain(self._db, self._settings.chain.documents(self._registry))
                     self._lease.announce()
                     return True
-                self._health.say("waiting for the database's migration: run canopsis migrate")
+                self._health.set_state("waiting for the database's migration: run canopsis migrate")
             except StoreError as error:
-                self._health.say(f"waiting for the database: {error}")
+                self._health.set_state(f"waiting for the database: {error}")
             self._stop.wait(_START_PAUSE)
         return False
 

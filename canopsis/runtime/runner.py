@@ -126,7 +126,7 @@ class Runner:
                 _Session(self, connection, lease).work()
             except TransportError as error:
                 self._losses += 1
-                self._health.say(f"waiting for the broker: {error}")
+                self._health.set_state(f"waiting for the broker: {error}")
             finally:
                 connection.close()
                 # Another instance may take over these partitions now, so their cached state cannot be trusted.
@@ -145,7 +145,7 @@ class Runner:
             self._stop.wait(longest * random.uniform(0.5, 1.0))  # noqa: S311 - jitter, not security
 
     def _report_waiting_for_broker(self, error: TransportError, _pause: float) -> None:
-        self._health.say(f"waiting for the broker: {error}")
+        self._health.set_state(f"waiting for the broker: {error}")
 
     def max_messages(self) -> int:
         """Return how many broker messages to read at once."""
@@ -365,7 +365,7 @@ class Runner:
 
     def running(self) -> bool:
         """Set the process state to "running", and return whether that is a change."""
-        return self._health.say("running")
+        return self._health.set_state("running")
 
 
 def _rejected_documents(rejected: Rejections | None) -> Rejections:

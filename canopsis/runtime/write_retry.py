@@ -79,7 +79,7 @@ class RetryingStore:
             try:
                 problem = _rejection_reason(partial(self._all, part))
                 bad += _write_valid_documents(self._db, part, problem) if problem else []
-                self._health.say("running")
+                self._health.set_state("running")
             except StoreError as error:
                 # Split the writes: a slow database may never finish all of them within one timeout.
                 left += write.halves(part)
@@ -89,7 +89,7 @@ class RetryingStore:
 
     def wait(self, error: StoreError, alive: Callable[[], object]) -> bool:
         """Report the error in the process state, and wait for a MongoDB primary. Returns False if stopping."""
-        self._health.say(f"waiting for the database: {error}")
+        self._health.set_state(f"waiting for the database: {error}")
         pause = _FIRST_PAUSE
         while not self._stop.wait(pause):
             alive()

@@ -5,7 +5,7 @@ import pytest
 from canopsis.ops.config_files import settings
 from canopsis.transport import verbatim
 from tests.site.steady_load import under_load
-from tests.site.test_update import FIFTH, checkouts, old  # noqa: F401 - fixtures
+from tests.site.test_update import RELEASE_1_1, checkouts, old  # noqa: F401 - fixtures
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
 
@@ -13,7 +13,7 @@ SUBSCRIBER_QUEUE = "canopsis.subscriber"
 PERSISTENT = b"\x10\x00\x02"
 
 
-@pytest.mark.parametrize("old", [FIFTH], indirect=True)
+@pytest.mark.parametrize("old", [RELEASE_1_1], indirect=True)
 def test_the_move_keeps_documents_queued_messages_and_new_events(old):  # noqa: F811
     amqp = settings.amqp(old.prefix, "engines")
     bodies = [b"%d" % number for number in range(500)]

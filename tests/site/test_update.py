@@ -24,7 +24,8 @@ from tests.support.checkout import copy_product, extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-FIRST, SECOND, THIRD, FOURTH, FIFTH = "82a1854", "7970308", "5e6e166", "fa69a03d", "e276c288"
+# The first three releases had no version number, so they are named by their database version.
+SCHEMA_1, SCHEMA_6, SCHEMA_10, RELEASE_1_0, RELEASE_1_1 = "82a1854", "7970308", "5e6e166", "fa69a03d", "e276c288"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -40,16 +41,16 @@ CHAIN = [
     {"name": "eventstore", "beat_interval": "2s"},
 ]
 VARIABLES = {
-    FIRST: {
+    SCHEMA_1: {
         "engines_chain": CHAIN,
         "webserver_address": "localhost",
         "mongodb_source": "wheel",
         "environment_retention": {"events": "2h", "metrics": "3d"},
     },
-    SECOND: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
-    THIRD: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
-    FOURTH: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
-    FIFTH: {
+    SCHEMA_6: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    SCHEMA_10: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    RELEASE_1_0: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    RELEASE_1_1: {
         "environment_retention": {"events": "60d", "resolved_alarms": "730d"},
         "engines_settings": {"alarm": QUICK},
         "engines_runner": True,
@@ -149,13 +150,13 @@ class OldSite(LocalSite):
 
     def fill(self):
         self.program = Program(self)
-        if self.release == FIRST:
+        if self.release == SCHEMA_1:
             with self.database() as db:
                 db.filter_rules.insert_many([rule | {"enabled": True} for rule in FILTERS])
             self.good("canopsis", "user", "ensure", "ops/ann", "--password-file", "-", given=PASSWORD)
         self.answers = self.program.use("before")
-        if self.release == SECOND:
-            self.typed = Reader(self, SECOND, "web-old").read()
+        if self.release == SCHEMA_6:
+            self.typed = Reader(self, SCHEMA_6, "web-old").read()
         python = self.prefix.path / "opt/canopsis/current/bin/python"
         subprocess.run([python, "-IBc", HOURS_LATER, self.prefix.path], check=True)
         self.program.alarm("before", "recent", perf_data="not_compacted=1")
@@ -180,7 +181,7 @@ class OldSite(LocalSite):
         with suppress(AssertionError):
             eventually(lambda: not missing(), 60, "all documents are there")
         assert not missing(), "\n".join(missing()[:20])
-        assert len(self.program.call("GET", f"alarms?component={moment}")) == (1 if self.release == FIRST else 2)
+        assert len(self.program.call("GET", f"alarms?component={moment}")) == (1 if self.release == SCHEMA_1 else 2)
 
 
 @pytest.fixture(scope="module")
@@ -279,7 +280,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     assert {name for name, status in answered.items() if status == 202} <= stored
     old.program.log_in("before")
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
-    if old.release in (FOURTH, FIFTH):
+    if old.release in (RELEASE_1_0, RELEASE_1_1):
         # The next test revokes all links, and has the reports summed again.
         old_program_services.assert_report_totals_are_kept(old.program)
         old_program_services.assert_ack_link_works(old.program)
@@ -290,23 +291,23 @@ def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
     now = old.program.use("after")
     missing = {call: sorted(gone) for call, had in old.answers.items() if (gone := had - now[call] - LIFTED_LIMITS)}
     assert not missing, str(missing)
-    if old.release == SECOND:
+    if old.release == SCHEMA_6:
         now = Reader(old, "new", "web-new").read()
         assert {line: had - now[line] for line, had in old.typed.items() if had - now[line]} == {}
 
 
 def test_features_specific_to_the_old_release_survive_the_update(old):
     checks = {
-        FIRST: _of_the_first,
-        SECOND: _of_the_second,
-        THIRD: _of_the_third,
-        FOURTH: _of_the_fourth,
-        FIFTH: _of_the_fifth,
+        SCHEMA_1: _check_schema_1,
+        SCHEMA_6: _check_schema_6,
+        SCHEMA_10: _check_schema_10,
+        RELEASE_1_0: _check_release_1_0,
+        RELEASE_1_1: _check_release_1_1,
     }
     checks[old.release](old)
 
 
-def _of_the_first(old):
+def _check_schema_1(old):
     """Check the first release's rules, names, variables and MongoDB."""
     assert "mongodb stays at 6.0" in old.screen
     assert "cannot use ahead" in old.screen
@@ -320,11 +321,11 @@ def _of_the_first(old):
     assert f"url=http://localhost:{old.port}\n" in old.prefix.etc("client.conf").read_text()
 
 
-def _of_the_second(old):
+def _check_schema_6(old):
     """Check that a run repairs MongoDB 8 data touched by the first release, and keeps the previous run's variables."""
     old.program.call("GET", "me", headers=old.session)
     old.documents = old.program.documents()
-    old.install(FIRST, "install", "mongodb")
+    old.install(SCHEMA_1, "install", "mongodb")
     old.good("service", "mongodb", "stop")
     mongod = [*AS_USER, str(old.prefix.path / "opt/mongodb/current/bin/mongod")]
     assert "Wrong mongod version" in run([*mongod, "--config", str(old.prefix.etc("mongodb.conf"))], {}, 120).text
@@ -334,7 +335,7 @@ def _of_the_second(old):
     assert old.prefix.etc("variables.json").stat().st_mode & 0o077 == 0
 
 
-def _of_the_third(old):
+def _check_schema_10(old):
     """Check that the third release's groups, rotas and comments still apply."""
     [follower] = old.listed("alarms", component="before-paged", resource="follower")
     assert follower["cause"]["name"] == "before-paged/cause"
@@ -343,17 +344,17 @@ def _of_the_third(old):
     assert [each["message"] for each in comments] == ["baie 4"]
 
 
-def _of_the_fourth(old):
+def _check_release_1_0(old):
     """Check that the fourth release's SLA history, definitions and keyed alerts still apply."""
-    _of_the_third(old)
+    _check_schema_10(old)
     old_program_services.assert_sla_history_is_kept(old.program)
     old_program_services.assert_definitions_still_apply(old.program)
     old_program_services.assert_alerts_close_by_key(old.program)
 
 
-def _of_the_fifth(old):
+def _check_release_1_1(old):
     """Check that the fifth release's runs, major incidents, subscribers, devices and SLA proposals still apply."""
-    _of_the_fourth(old)
+    _check_release_1_0(old)
     old_program_incidents.assert_runbooks_continue(old.program)
     old_program_incidents.assert_incident_continues(old.program)
     old_program_incidents.assert_devices_are_kept(old.program)

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 import pytest
 
 from tests.site.local_site import eventually
-from tests.site.test_update import FIFTH, checkouts, old  # noqa: F401 - fixtures
+from tests.site.test_update import RELEASE_1_1, checkouts, old  # noqa: F401 - fixtures
 from tests.support.receiver import Receiver
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
@@ -49,7 +49,7 @@ class Monitoring:
         return sorted((body["rule"], body["component"]) for body in new if body["rule"] != "slow")
 
 
-@pytest.mark.parametrize("old", [FIFTH], indirect=True)
+@pytest.mark.parametrize("old", [RELEASE_1_1], indirect=True)
 def test_shared_alarms_neither_lose_nor_repeat_a_page(old):  # noqa: F811
     with closing(Receiver()) as receiver:
         for team, after in (("dba", "1s"), ("web", "1s"), ("slow", "15s")):

@@ -18,7 +18,7 @@ class Health:
         self._lock = threading.Lock()
         self.state = "starting"
 
-    def say(self, state: str) -> bool:
+    def set_state(self, state: str) -> bool:
         """Set the process state, ``summary`` or ``summary: detail``. If the summary changed, log it and return True."""
         with self._lock:
             changed = state.partition(":")[0] != self.state.partition(":")[0]

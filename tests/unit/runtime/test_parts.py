@@ -332,13 +332,13 @@ class TestHealth:
         caplog.set_level(logging.INFO)
         health = Health()
         for state in ("running", "running", "waiting for the broker: a", "waiting for the broker: b", "running"):
-            health.say(state)
+            health.set_state(state)
         assert [record.message for record in caplog.records] == ["running", "waiting for the broker: a", "running"]
         assert health.state == "running"
 
     def test_long_health_state_is_truncated(self):
         health = Health()
-        health.say("waiting: " + "x" * 5000)
+        health.set_state("waiting: " + "x" * 5000)
         assert len(health.state) == 300
 
 
