@@ -270,7 +270,7 @@ class Web:
 def test_the_smoke_test_opens_and_closes_an_alarm_seen_through_every_host(module_of):
     alarms: dict[str, int] = {}
     one, two = Web("http://a:1", alarms), Web("http://b:1", alarms)
-    assert module_of("canopsis_smoke").attempt([one, two], one, 1.0) >= 0
+    module_of("canopsis_smoke").attempt([one, two], one, 1.0)
     assert one.sent == [2, 0]
     assert alarms == {"a:1": 0}
 

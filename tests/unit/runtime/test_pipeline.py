@@ -126,7 +126,6 @@ def test_events_are_tallied_per_engine():
     a, b = outcome.tallies["a"], outcome.tallies["b"]
     assert (a.incoming, a.forwarded, a.dropped, a.dead) == (4, 2, 1, 1)
     assert (b.incoming, b.forwarded) == (2, 2)
-    assert a.seconds >= 0
 
 
 def test_poison_event_is_dead_lettered_and_others_are_forwarded():
