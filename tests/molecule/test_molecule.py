@@ -2,9 +2,11 @@
 
 import os
 import subprocess
+import time
 
 import pytest
 
+from tests.molecule.results import result_file
 from tests.support.checkout import ROOT
 
 SHORT = ("preflight", "cluster3")
@@ -22,5 +24,11 @@ def test_the_molecule_scenario_passes(request, name):
     named = request.config.option.keyword or any("molecule" in each for each in request.config.args)
     if name not in SHORT and not named:
         pytest.skip("runs when the stage is named: ./run-tests.sh molecule")
+    result, started = result_file(ROOT, name), time.monotonic()
+    if result.exists() and not request.config.option.keyword:
+        pytest.skip(f"{name} passed on the same files, in {result.read_text()}. To run it again, add -k {name}")
+    result.unlink(missing_ok=True)
     done = subprocess.run(["molecule", "test", "-s", name], cwd=ROOT, check=False)
     assert done.returncode == 0, f"./run-tests.sh molecule -k {name} shows it again"
+    result.parent.mkdir(parents=True, exist_ok=True)
+    result.write_text(f"{time.monotonic() - started:.0f} s")
