@@ -49,7 +49,7 @@ resource = Resource("console", service="console", prefix=PAGE)
     answer=str,
     media="text/html",
 )
-def page(_call: Call) -> Response:
+def page(call: Call) -> Response:
     """Return the console's HTML page. The query string holds UI state, which only the browser reads."""
     text = render_template(
         "console.html",
@@ -59,6 +59,7 @@ def page(_call: Call) -> Response:
         styles=[name for name in names() if name.endswith(".css")],
         root=root_of(request.path),
         files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
+        site_url=call.site.settings.url,
         has_session=COOKIE in request.cookies,
     )
     response = Response(text, content_type="text/html; charset=utf-8")

@@ -45,6 +45,14 @@ export function address(path, query = {}) {
 }
 
 /**
+ * Returns a full URL for another program. It prefers the site's name to that of the host which served this page.
+ * @param {string} path @param {Query} query
+ */
+export function publicAddress(path, query = {}) {
+  return new URL(document.documentElement.dataset.siteUrl || location.href).origin + address(path, query);
+}
+
+/**
  * Returns an answer and its whole text. Throws Problem when they do not come in time.
  * @param {string} url @param {RequestInit} options
  */

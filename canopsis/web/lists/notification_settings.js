@@ -1,5 +1,5 @@
 /** The site-wide settings of notifications: the address in links, the fallback recipients and the heartbeat URL. */
-import { call, get } from "../base/api.js";
+import { call, get, publicAddress } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
@@ -31,7 +31,7 @@ export async function askForSettings(title, done) {
     done();
   };
   const fields = operation("PUT", itemPath)?.body?.properties ?? {};
-  const ownAddress = `${location.origin}${location.pathname}`;
+  const ownAddress = publicAddress("/console");
   const properties = {
     console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
     fallback: {

@@ -1,5 +1,5 @@
 /** Turns the MCP server on, and shows the text that connects an AI assistant to it. */
-import { address, call, get, post } from "../base/api.js";
+import { call, get, post, publicAddress } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
@@ -52,7 +52,7 @@ export function Assistants({ screen }) {
 /** @param {{authkey: string}} props */
 function ClientConfiguration({ authkey }) {
   const [chosen, setChosen] = useState(0);
-  const url = location.origin + address("/mcp");
+  const url = publicAddress("/mcp");
   const direct = { type: "http", url, headers: { Authorization: `Bearer ${authkey}` } };
   // Claude Desktop's file only starts local programs. On Windows, it splits an argument at a space.
   const bridge = {

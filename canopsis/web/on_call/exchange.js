@@ -1,5 +1,5 @@
 /** Import, export and subscription of shifts as iCalendar files. */
-import { address, post } from "../base/api.js";
+import { address, post, publicAddress } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html } from "../base/html.js";
 import { may } from "../base/me.js";
@@ -32,7 +32,7 @@ export const OwnShifts = ({ item }) => may(operation("GET", CALENDAR)) && html`<
 function Subscribe({ query }) {
   const body = () => html`<div class="subscription">
     <p>${t("Give this address to your calendar program. Replace KEY with an API key that has the role reader, because the program stores it.")}</p>
-    <${Copied} text=${location.origin + address(CALENDAR, { ...query, authkey: "KEY" })} /></div>`;
+    <${Copied} text=${publicAddress(CALENDAR, { ...query, authkey: "KEY" })} /></div>`;
   return html`<button onClick=${() => open(t("Subscribe to the shifts"), body)}>${t("Subscribe to the shifts")}</button>`;
 }
 

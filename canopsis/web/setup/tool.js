@@ -1,5 +1,5 @@
 /** Connects a monitoring tool: the text to paste into it, with a fresh API key. */
-import { address, post } from "../base/api.js";
+import { post, publicAddress } from "../base/api.js";
 import { html, useState } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
@@ -177,7 +177,7 @@ export function ConnectTool() {
       ${TOOLS.map((each) => html`<button aria-pressed=${each === tool} onClick=${() => choose(each).catch(complain)}>${each.name}</button>`)}</div>
     ${
       tool &&
-      html`<p>${t(tool.label)}</p><${Copied} key=${tool.id} text=${tool.text(location.origin + address("/api/v1"), key)} />
+      html`<p>${t(tool.label)}</p><${Copied} key=${tool.id} text=${tool.text(publicAddress("/api/v1"), key)} />
       <p><small>${t("The key is new, and is not shown again. It has the rights of an operator, and is listed under My API keys.")}</small></p>
       ${isFirstTool && html`<p role="status"><b>${done?.tool ? t("An event has arrived.") : t("Waiting for the first event…")}</b></p>`}`
     }

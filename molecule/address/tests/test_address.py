@@ -112,6 +112,12 @@ def test_the_public_port_serves_neither_the_console_nor_the_api():
         assert request("GET", path, port=8443) == 404
 
 
+def test_recipes_use_the_common_address_on_whichever_host_the_console_is_open(console):
+    console.goto("https://10.90.0.12/console")
+    module = "import(new URL(document.documentElement.dataset.files + '/base/api.js', location.href))"
+    assert console.evaluate(f"{module}.then((api) => api.publicAddress('/api/v1'))") == f"https://{ADDRESS}/api/v1"
+
+
 def test_the_address_serves_amqp(secrets):
     login = {"user": "webserver", "password": secrets["rabbitmq_webserver_password"]}
     with closing(connect(AmqpSettings(hosts=((ADDRESS, 5671),), tls=True, ca_file=str(CA_FILE), **login))) as broker:
