@@ -479,6 +479,16 @@ class _Session:
             self._restored = time.monotonic()
 
     def _batch(self, deliveries: Sequence[Delivery]) -> None:
+        # A failover makes all waiting messages suspect, and isolating each would delay them by minutes.
+        if sum(map(is_suspect, deliveries)) > 1:
+            crashes = self._runner.mark_suspect(self._lease.instance.id, self._alive)
+            if crashes == 0:
+                try:
+                    self._handle(deliveries)
+                finally:
+                    self._runner.unmark_suspect(self._lease.instance.id)
+            if not crashes:
+                return
         for group in groups(deliveries):
             if not (self._handle_suspect(group[0]) if is_suspect(group[0]) else self._handle(group)):
                 return
@@ -493,6 +503,7 @@ class _Session:
             if crashes < MAX_CRASHES:
                 return self._handle([delivery])
             reason = f"poison message: {crashes} processes died while handling only this message"
+            self._runner.unmark_suspect(self._lease.instance.id)
             return self._dead_letter(delivery, reason)
         finally:
             # A crash skips this, and the marker that remains counts the crash.

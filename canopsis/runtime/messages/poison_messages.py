@@ -1,7 +1,7 @@
 """Isolates messages that may have crashed a process, so that they are retried alone and a limited number of times.
 
 A message that raises an exception becomes a dead letter at once. One that kills the process (out of memory, a segfault)
-leaves no trace except the broker's delivery count.
+leaves no trace except the broker's delivery count. Suspects are tried together until an instance dies in such a batch.
 """
 
 from __future__ import annotations

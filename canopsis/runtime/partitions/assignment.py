@@ -62,7 +62,7 @@ class Lease:
 
     def __init__(self, db: Store, instance: Instance, partitions: int, facts: Callable[[], Document]) -> None:
         self._db = db
-        self._instance = instance
+        self.instance = instance
         self._partitions = partitions
         self._facts = facts
         self.wanted: frozenset[int] = frozenset()
@@ -77,7 +77,7 @@ class Lease:
 
     def announce(self) -> None:
         """Renew the lease, and recompute this instance's partitions. Raises StoreError."""
-        instance = self._instance
+        instance = self.instance
         if not self._begun:
             leases.begin(self._db, instance.process, instance.host, instance.number)
             self._begun = True
@@ -106,7 +106,7 @@ class Lease:
             self._withdraw()
 
     def _withdraw(self) -> None:
-        instance = self._instance
+        instance = self.instance
         try:
             if self._failure:
                 leases.fail(self._db, instance.process, instance.host, instance.number, self._failure)

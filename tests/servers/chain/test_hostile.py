@@ -86,7 +86,8 @@ def test_a_message_that_keeps_crashing_its_process_becomes_a_dead_letter(site, f
         return site.db["dead_letters"].count_documents({"body": b"KILLER"}) == 1
 
     eventually(put_aside, 120)
-    assert deaths == SUSPECT_REDELIVERIES + MAX_CRASHES
+    # One crash shows that the suspects cannot be handled together.
+    assert deaths == SUSPECT_REDELIVERIES + 1 + MAX_CRASHES
     letter = site.db["dead_letters"].find_one({"body": b"KILLER"})
     assert letter is not None
     assert "poison message" in letter["reason"]
@@ -96,7 +97,7 @@ def test_a_message_that_keeps_crashing_its_process_becomes_a_dead_letter(site, f
     assert mortal.is_running()
 
 
-def test_valid_messages_are_not_dead_lettered_after_repeated_process_kills(site, feed):
+def test_valid_messages_are_neither_dead_lettered_nor_isolated_after_repeated_process_kills(site, feed):
     feed.events([check(f"c{number}", 1, event_id=f"e{number}") for number in range(60)])
     site.chain.add("worker")
     for _ in range(SUSPECT_REDELIVERIES + MAX_CRASHES + 1):
@@ -105,8 +106,10 @@ def test_valid_messages_are_not_dead_lettered_after_repeated_process_kills(site,
         consumer.add("Engine_cleaner_events")
         assert consumer.gather(60, 10)
         link.drop()
-    site.chain.add("cleaner")
-    site.await_count(60, connector="test")
+    with site.db["trials"].watch([{"$match": {"operationType": "insert"}}]) as markers:
+        site.chain.add("cleaner")
+        site.await_count(60, connector="test")
+        assert 0 < len(list(iter(markers.try_next, None))) < 30
     assert count_dead_letters(site) == 0
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
