@@ -21,8 +21,8 @@ Content = tuple[object, ...]
 
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 
-ALERT_RETRY_PERIOD = 60.0
-"""Seconds in which a keyed alert with a new timestamp can be a retry. Its end does not resolve a shared alarm."""
+RETRY_PERIOD = 60.0
+"""Seconds in which a keyed alert or a late check can be retried with a new timestamp. No resolution limits those."""
 
 _REUSED_ID = "reused_event_id"
 _MAX_ID_PREFIX = 55
@@ -110,5 +110,5 @@ def _find_original(event: Event, uses: Sequence[Event], resolved_at: float) -> E
     is_superseded = original is not uses[-1] or original.timestamp <= resolved_at
     was_ignored = getattr(original, "late", False)
     is_alert = getattr(event, "alert_fingerprint", "") or getattr(event, "alert_new", False)
-    is_reported_again = is_alert and event.timestamp - original.timestamp > ALERT_RETRY_PERIOD
-    return None if is_superseded or was_ignored or is_reported_again else original
+    is_reported_again = (is_alert or was_ignored) and event.timestamp - original.timestamp > RETRY_PERIOD
+    return None if is_superseded or is_reported_again else original

@@ -56,6 +56,14 @@ def test_a_failure_is_no_retry_of_one_that_was_ignored_as_late(chain):
     assert chain.states() == [2]
 
 
+def test_a_prompt_retry_of_a_late_recovery_does_not_end_the_newer_failure(chain):
+    chain.check(2)
+    chain.check(0, event_id="x", age=10)
+    chain.check(0, event_id="x")
+    assert chain.states() == [2]
+    assert len(chain.logged_checks()) == 2
+
+
 def test_a_retry_with_an_id_from_the_api_opens_no_second_alarm(chain):
     event_id = new_id(chain.store.now)
     chain.check(2, event_id=event_id)
