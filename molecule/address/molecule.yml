@@ -1,6 +1,6 @@
 ---
 scenario:
-  test_sequence: [destroy, create, converge, verify, destroy]
+  test_sequence: [destroy, create, prepare, converge, verify, destroy]
 # The tests build on each other.
 verifier:
   name: testinfra
