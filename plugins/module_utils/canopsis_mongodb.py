@@ -290,16 +290,17 @@ class ReplicaSet:
             # It is no longer primary, or it closed the connection. Either way, the caller waits for a new primary.
             return
 
-    def ensure_election_timeout(self, seconds: float, *, check_mode: bool) -> list[str]:
-        milliseconds = int(seconds * 1000)
+    def ensure_failover_settings(self, seconds: float, *, check_mode: bool) -> list[str]:
+        # With chaining, a secondary may replicate through a dead one, and no write reaches a majority meanwhile.
+        wanted = {"electionTimeoutMillis": int(seconds * 1000), "chainingAllowed": False}
         stored = self._through_primary(
             lambda admin: admin.command("replSetGetConfig"), "cannot read the set's settings"
         )
-        if stored["config"]["settings"]["electionTimeoutMillis"] == milliseconds:
+        if wanted.items() <= stored["config"]["settings"].items():
             return []
         if not check_mode:
-            self._reconfigure(list, electionTimeoutMillis=milliseconds)
-        return [f"set the election timeout to {seconds:g} s"]
+            self._reconfigure(list, **wanted)
+        return [f"set the election timeout to {seconds:g} s, and replicate only from the primary"]
 
     def _reconfigure(self, change: Callable[[list[Any]], list[Any]], **settings: int) -> None:
         """Change the set's member list and settings, and wait until a majority has committed the new version."""

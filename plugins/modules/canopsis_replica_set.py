@@ -195,7 +195,7 @@ def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool)
         for step in _steps_of_this_run(wanted, actors):
             site.apply(step)
     if seconds := site.params.get("election_timeout"):
-        lines += site.ensure_election_timeout(seconds, check_mode=check_mode)
+        lines += site.ensure_failover_settings(seconds, check_mode=check_mode)
     return lines + site.ensure_users(check_mode=check_mode), wanted.notes
 
 
