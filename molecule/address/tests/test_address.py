@@ -54,7 +54,7 @@ def key(secrets):
 
 @pytest.fixture
 def pager(key):
-    with closing(Receiver(host=THIS_MACHINE)) as receiver:
+    with closing(Receiver(host=THIS_MACHINE, said=b"ok")) as receiver:
         chat = {"notifier": "slack", "settings": {"url": receiver.url}, "per_minute": 600}
         assert request("PUT", "/api/v1/receivers/pager", chat, key=key) in (200, 201)
         rule = {"pattern": {"component": {"$regex": "^failed-"}}, "to": ["pager"], "after": "0s"}
@@ -83,7 +83,9 @@ def fire(key, tmp_path):
             connection.request("POST", "/api/v2/alerts", json.dumps([alert]), {"Content-Type": "application/json"})
             assert connection.getresponse().status == 200
 
-    with subprocess.Popen([program, f"--config.file={config}", f"--storage.path={tmp_path}", *listen]) as process:
+    command = [program, f"--config.file={config}", f"--storage.path={tmp_path}", *listen]
+    # Debian's build looks for its templates in the working directory.
+    with subprocess.Popen(command, cwd=program.parents[1] / "share") as process:
         try:
             site.eventually(is_listening, True)
             yield post_alert
