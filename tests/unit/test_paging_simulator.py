@@ -136,6 +136,7 @@ REGRESSIONS = {
     "a page about an ended alert covers the firing one that it lists": 101029406,
     "the recovery of one alert does not rule out the cause of another": 103000700,
     "an acknowledgement within a window ends a page by hand": 103001363,
+    "an acknowledgement of one alert does not end a page by hand": 104003174,
 }
 
 

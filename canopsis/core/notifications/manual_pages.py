@@ -153,8 +153,8 @@ def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     mutes = {(word, change.author) for change in actions for word in change.words}
     for kind in OPERATOR_MARKS:
         if (mark := getattr(situation.alarm, kind)) is not None and mark.t > request.at:
-            has_reappeared = any(step.type == kind and step.t > mark.t for step in situation.alarm.steps)
-            if not has_reappeared:
+            is_for_whole_alarm = any((step.type, step.t) == (kind, mark.t) for step in situation.alarm.steps)
+            if is_for_whole_alarm or not situation.alarm.alerts:
                 mutes.add((kind, mark.author))
     if _is_for_others(request, situation):
         mutes.discard(("ack", request.author))
