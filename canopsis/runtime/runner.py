@@ -402,7 +402,7 @@ class _Session:
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
             if find_urgent := runner.urgency_filter():
                 self._pass_storm(find_urgent)
-                # A new problem waits for the batch in progress.
+                # Use a smaller batch, because an urgent event that arrives meanwhile must wait for it.
                 limit = runner.intake.pace.messages()
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
             runner.polled_at = time.monotonic()

@@ -122,7 +122,7 @@ def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "q
     if queue.ordered:
         arguments["x-single-active-consumer"] = True
     if quorum and version >= (4, 2):
-        # RabbitMQ 4.2 only stores this argument, but it cannot be added to the queue after an upgrade.
+        # This takes effect from RabbitMQ 4.3. Set it already, because a queue's arguments cannot change.
         arguments["x-consumer-disconnected-timeout"] = CONSUMER_DISCONNECTED_TIMEOUT_MS
     if queue.binding and queue.binding[0] == DEAD:
         # The dead-letter queue must never drop a message.

@@ -282,7 +282,7 @@ def broker(module: AnsibleModule) -> str:
         return ""
     prefix = Path(module.params["prefix"])
     link = prefix / "opt/rabbitmq-server/current"
-    # build-install.sh installs the default broker before it knows the variables. One that never ran can be replaced.
+    # Ignore a broker that has never run: build-install.sh installs the default one before it reads the user's choice.
     is_replaceable = existing_servers(prefix) == "conda-forge" and not nodes(prefix)
     installed = str(link.readlink()) if link.is_symlink() and not is_replaceable else ""
     if not installed and nodes(prefix) and existing_servers(prefix) != "debian":

@@ -22,7 +22,7 @@ Content = tuple[object, ...]
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 
 RETRY_PERIOD = 60.0
-"""Seconds in which a keyed alert or a late check can be retried with a new timestamp. No resolution limits those."""
+"""A keyed alert or a late check that is sent again with the same id within this many seconds is a retry."""
 
 _REUSED_ID = "reused_event_id"
 _MAX_ID_PREFIX = 55

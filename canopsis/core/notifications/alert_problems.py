@@ -84,7 +84,7 @@ class AlertProblems:
             )
             if had_other_alerts and not any(tracked.is_reported or tracked.paged for tracked in alerts):
                 for tracked in alerts:
-                    # Any page since the alert began will do, whichever rule sent it.
+                    # If another rule has paged for this alert since it began, do not page again.
                     tracked.is_owed_page, tracked.news_at = True, tracked.joined_at
             unannounced += [tracked for tracked in alerts if tracked.is_owed_page and not tracked.is_reported]
         return [tracked for tracked in unannounced if tracked.id in shared_ids and self._is_due(tracked)]

@@ -1,4 +1,4 @@
-"""Knows which hosts a storm is about, so that the events of other hosts can be processed first."""
+"""Tracks the down hosts that cause an alarm storm, so that the events of other hosts can be processed first."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ HOST_CHECKS_KEPT = 30.0
 """Seconds for which the batches of a storm share their lookups of host checks."""
 
 OUTAGE_KEPT = 30.0
-"""Seconds after a storm's last batch for which other events may pass those of its hosts."""
+"""Seconds after a storm's last batch during which the worker still processes unrelated events first."""
 
 
 class CachedEntity(Protocol):

@@ -68,7 +68,7 @@ class Dispatcher:
             return Effects()
 
         self._followers.begin_beat(now, ctx)
-        # Edits and rounds take turns, so that constant editing cannot hold pages back.
+        # Apply configuration edits at most every other call, so that constant editing cannot delay pages.
         if not self._has_just_applied_edits:
             edits = self._config.apply_edits(self._rules.current(ctx), self._declared.current(ctx), now, ctx)
             if edits is not None:

@@ -35,10 +35,10 @@ class SplitMessage:
 class ReadAhead:
     def __init__(self) -> None:
         self._entities: dict[Delivery, set[str]] = {}
-        """The entities with events in each waiting message that was already examined."""
+        """For each buffered message that ``split`` has decoded, the entity ids of its events."""
 
     def split(self, waiting: Sequence[Delivery], find_urgent: FindUrgent) -> list[SplitMessage]:
-        """Examine the new messages among all that wait, in order. Return those that have urgent events."""
+        """Decode the newly buffered messages, and separate their urgent events from the others."""
         self._entities = {message: self._entities[message] for message in waiting if message in self._entities}
         blocked = set[str]().union(*self._entities.values())
         splits: list[SplitMessage] = []
