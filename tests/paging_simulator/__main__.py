@@ -17,6 +17,8 @@ import canopsis
 from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.oracle import VIOLATION_KINDS, check_day
 from tests.paging_simulator.runner import Summary, run_days, simulate
+from tests.paging_simulator.scenario import DAY, MINUTE, Day
+from tests.paging_simulator.shrinking import shrink
 from tests.paging_simulator.timeline import format_timeline
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -33,6 +35,7 @@ def parse_arguments() -> argparse.Namespace:
     other = parser.add_mutually_exclusive_group()
     other.add_argument("--sabotage", action="store_true", help="lose one page in a hundred, to test the safety check")
     other.add_argument("--release", choices=RELEASES, default="", help="test this earlier release, not the checkout")
+    parser.add_argument("--shrink", action="store_true", help="with --days 1, keep only what the first violation needs")
     parser.add_argument("--json", action="store_true", help="print the summary as JSON")
     return parser.parse_args()
 
@@ -69,6 +72,13 @@ def run_in_parallel(seeds: range, pipeline: str, jobs: int) -> Summary:
     return summary
 
 
+def shrink_to_first_violation(day: Day, pipeline: str) -> Day:
+    violations = check_day(day, simulate(day, pipeline))
+    if not violations:
+        return day
+    return shrink(day, lambda smaller: violations[0] in check_day(smaller, simulate(smaller, pipeline)))
+
+
 def format_summary(summary: Summary) -> str:
     days = summary.days
     lines = [
@@ -100,9 +110,13 @@ def main() -> int:
         pipeline = f"release_{arguments.release.replace('.', '_')}"
     if arguments.days == 1 and not arguments.json:
         day = generate_day(arguments.seed)
+        if arguments.shrink:
+            day = shrink_to_first_violation(day, pipeline)
         observations = simulate(day, pipeline)
         violations = check_day(day, observations)
-        sys.stdout.write(format_timeline(day, observations, violations) + "\n")
+        # A shrunk day has no recoveries, so its reminders go on until midnight.
+        until = violations[0].at + 10 * MINUTE if arguments.shrink and violations else DAY
+        sys.stdout.write(format_timeline(day, observations, violations, until=until) + "\n")
         return int(bool(violations))
     summary = run_in_parallel(range(arguments.seed, arguments.seed + arguments.days), pipeline, arguments.jobs)
     sys.stdout.write((json.dumps(vars(summary)) if arguments.json else format_summary(summary)) + "\n")

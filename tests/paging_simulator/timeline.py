@@ -11,12 +11,12 @@ from tests.paging_simulator.oracle import Violation
 from tests.paging_simulator.scenario import STATE_NAMES, Act, AskWhy, Day, Operation, Report, SaveRule, Site, clock
 
 
-def format_timeline(day: Day, observations: Observations, violations: list[Violation]) -> str:
+def format_timeline(day: Day, observations: Observations, violations: list[Violation], *, until: float = inf) -> str:
     entries = [(each.at, describe_operation(each)) for each in day.operations if not isinstance(each, Act | AskWhy)]
     entries += describe_observations(observations)
     entries += [(each.at, f"VIOLATION {each.kind}: {each.entity} {each.rule} {each.detail}") for each in violations]
     entries.sort(key=lambda entry: entry[0])
-    lines = [f"{clock(at)}.{int(round(at % 1, 3) * 10) % 10}  {text}" for at, text in entries]
+    lines = [f"{clock(at)}.{int(round(at % 1, 3) * 10) % 10}  {text}" for at, text in entries if at <= until]
     return "\n".join([f"Seed {day.seed}: {', '.join(day.incidents)}", *describe_site(day.site), "", *lines])
 
 
