@@ -12,6 +12,8 @@ from canopsis.core.decoding.normalise import decode
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
 from canopsis.engines.notification_sender import dispatcher
+from canopsis.engines.notification_sender.engine import NotificationSender
+from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.runtime.context import StoreContext
 from canopsis.store import alarms, change_feed, migrations, notifications
 from canopsis.store.coordination import leases
@@ -432,7 +434,24 @@ def test_the_sender_reads_each_follower_of_a_growing_group_once(outage, monkeypa
     assert len(read) == len(set(read)) == 480
 
 
-def test_followers_that_have_recovered_are_not_escalated(outage):
+def test_a_worker_that_regains_the_periodic_task_knows_the_causes_that_opened_meanwhile(site):
+    site.run(1)
+    first_worker = site.beats["alarm"].__self__
+    site.restart()
+    site.checks(2, ["web"])
+    site.run(2)
+    first_worker.forget_beat()
+    site.beats["alarm"] = first_worker.beat
+    site.checks(2, ["web/http"])
+    site.run(2)
+    assert site.lines() == {"web": 1}
+
+
+@pytest.mark.parametrize("by_another_sender", [False, True])
+def test_followers_that_have_recovered_are_not_escalated(outage, monkeypatch, by_another_sender):
+    sender = NotificationSender(SenderOptions())
+    monkeypatch.setattr(sender, "_start_turns", lambda *_, **__: None)
+    outage.beats["dispatcher"] = sender.beat
     steps = [{"after": "30s", "to": ["boss@example.org"]}]
     outage.save("notification-rule", "web", pattern={"resource": "http", "state": 2}, to=["pager"], escalate=steps)
     outage.checks(2, on_each_host("http"))
@@ -440,8 +459,14 @@ def test_followers_that_have_recovered_are_not_escalated(outage):
     outage.messages()
     outage.act("comment", SWITCH, output="looking")
     outage.run(2)
+    if by_another_sender:
+        outage.restart()
     outage.checks(0, on_each_host("http"))
-    outage.run(30)
+    outage.run(10)
+    if by_another_sender:
+        sender.forget_beat()
+        outage.beats["dispatcher"] = sender.beat
+    outage.run(20)
     assert [each for each in outage.messages() if each.startswith("boss")] == []
 
 
