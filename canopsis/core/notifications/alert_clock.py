@@ -13,6 +13,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
+from canopsis.core.notifications import holds
 from canopsis.core.notifications.alert_matching import MAX_TEXT, match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.notice import RECOVERY_TIME, EscalationRun, Notice, Progress, TrackedAlert
@@ -209,6 +210,7 @@ class AlertClocks:
                 tracked.break_at = tracked.observed_at = at
                 steps = [self._notice.progress, *(run.progress for run in self._find_runs(tracked))]
                 tracked.progress = Progress.furthest(steps)
+                tracked.is_reported = tracked.is_reported or self._was_named_at_same_severity(tracked)
             if match.mute is not None and match.mute.reason == "maintenance" and tracked.mute is None:
                 tracked.mute, tracked.muted_at = match.mute, at
             return
@@ -221,7 +223,7 @@ class AlertClocks:
         is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
         if is_worse and self._rule.act.reports_worse:
             self._note_news(tracked, at)
-        elif tracked.mute is not None and match.mute is None:
+        elif tracked.mute is not None and match.mute is None and not self._stays_muted_with_group(tracked, match):
             changed_at = tracked.changed_at
             self._note_news(tracked, at)
             if tracked.mute.reason in ("snoozed", "maintenance") and match.state == tracked.state and not is_worse:
@@ -236,6 +238,21 @@ class AlertClocks:
         tracked.worst_state = max(tracked.worst_state, match.state, key=WEIGHTS.__getitem__)
         if matches_rule:
             tracked.matched_state, tracked.text = match.state, match.text
+
+    def _stays_muted_with_group(self, tracked: TrackedAlert, match: AlertMatch) -> bool:
+        """Whether a mute of its group still covers an unchanged alert that was paged apart from that group."""
+        situation = self._situation
+        muted_at = None if situation.cause is None else holds.last_mute_time(situation.cause)
+        was_paged_as_it_is = situation.is_independent and tracked.is_reported and match.state == tracked.state
+        return was_paged_as_it_is and max(tracked.changed_at, situation.joined_at(self._notice)) <= (muted_at or 0.0)
+
+    def _was_named_at_same_severity(self, tracked: TrackedAlert) -> bool:
+        """Whether its recipients got a page that named the alert, and was as severe as the alert has since become."""
+        names = {name for run in self._find_runs(tracked) for name in run.audience if name not in run.bystanders}
+        named_to = names.intersection(tracked.paged)
+        pages = (recipient.delivered for recipient in self._notice.recipients if recipient.name in named_to)
+        since, severity = tracked.joined_at, WEIGHTS[tracked.worst_state]
+        return not tracked.muted_at and any(page and page.at >= since and page.severity >= severity for page in pages)
 
     def _goes_on(self, tracked: TrackedAlert, match: AlertMatch, at: float) -> bool:
         """Whether an alert that no longer matches is still the same problem."""
@@ -260,9 +277,8 @@ class AlertClocks:
             tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
         else:
             tracked.since += max(0.0, paused_for)
-            if tracked.was_due and tracked.mute is None and not self._find_runs(tracked):
-                # Its escalation has ended with its alarm or its group.
-                self._notice.progress = Progress.furthest([self._notice.progress, tracked.progress])
+            if tracked.was_due and tracked.mute is None:
+                self._restore_progress(tracked)
         pages = (recipient.page for notice in self._situation.notices for recipient in notice.recipients)
         if is_new_problem or not tracked.was_due:
             self._note_news(tracked, at)
@@ -270,6 +286,15 @@ class AlertClocks:
             # A page that went out while this alert was briefly OK did not list it, so announce it again.
             tracked.news_at = self._situation.now
         tracked.break_at, tracked.observed_at, tracked.changed_at = None, at, at
+
+    def _restore_progress(self, tracked: TrackedAlert) -> None:
+        """Continue at the alert's last step, if its escalation ended with its alarm or its group during its break."""
+        runs = self._find_runs(tracked)
+        if not runs:
+            self._notice.progress = Progress.furthest([self._notice.progress, tracked.progress])
+        for run in runs:
+            if run.escalates and run.started_at > (tracked.break_at or 0.0):
+                run.catch_up([tracked.progress])
 
     def _note_news(self, tracked: TrackedAlert, at: float) -> None:
         # A page from between ``at`` and this round can have been built before the change was stored.

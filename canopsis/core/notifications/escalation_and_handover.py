@@ -25,7 +25,6 @@ from canopsis.core.notifications.notice import (
     Notice,
     Page,
     Problem,
-    Progress,
     Recipient,
 )
 from canopsis.core.notifications.outgoing import OutgoingMessage
@@ -126,11 +125,6 @@ class Escalator:
         self._counting: set[str] = set()
         """The responsible destinations whose deliveries count."""
         self._messages: list[OutgoingMessage] = []
-
-    def catch_up(self, earlier: Iterable[Progress]) -> None:
-        """Skip ahead to the furthest step of the ``earlier`` escalations, so that escalating does not start over."""
-        if progress := Progress.furthest([self.run.progress, *earlier]):
-            self.run.step, self.run.step_at = progress
 
     def advance(self) -> None:
         """Send the pages and reminders that are due. The site's fallback recipients are paged separately."""

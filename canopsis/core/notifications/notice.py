@@ -344,6 +344,11 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
     def progress(self) -> Progress | None:
         return Progress(self.step, self.step_at) if self.escalates else None
 
+    def catch_up(self, earlier: Iterable[Progress | None]) -> None:
+        """Skip ahead to the furthest step of the ``earlier`` escalations, so that escalating does not start over."""
+        if progress := Progress.furthest([self.progress, *earlier]):
+            self.step, self.step_at = progress
+
 
 class LogEntry(msgspec.Struct, frozen=True, omit_defaults=True):
     """One entry of a rule's decision log for an alarm. If a message was sent, ``happened`` is what it reported."""

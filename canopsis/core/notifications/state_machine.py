@@ -713,7 +713,7 @@ class _Transition:
             problems = demand.active + demand.acknowledged if needs_announcement else demand.active
             escalator = Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation)
             interrupted = (each.progress for each in self._interrupted if each.owners == owners)
-            escalator.catch_up([*self._earlier_progress(demand.active), *filter(None, interrupted)])
+            run.catch_up([*self._earlier_progress(demand.active), *interrupted])
             escalators.append(escalator)
         return escalators
 
