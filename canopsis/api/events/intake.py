@@ -233,14 +233,16 @@ def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: 
         raw = raw | {"state_scale": options.state_scale}
     event = normalise(raw, now)
     event_id = event.event_id or backend.new_id()
-    return ValidEvent(event, event_id, raw | _receipt_fields(raw, event_id, now))
+    return ValidEvent(event, event_id, raw | _receipt_fields(raw, event, event_id=event_id, now=now))
 
 
-def _receipt_fields(raw: Mapping[str, Any], event_id: str, now: float) -> dict[str, Any]:
+def _receipt_fields(raw: Mapping[str, Any], event: Event, *, event_id: str, now: float) -> dict[str, Any]:
     """Return the id and timestamp fields to set before publishing, so that a redelivered event is identical."""
     fields: dict[str, Any] = {"event_id": event_id}
     if raw.get("timestamp") is None or raw["timestamp"] == "":
         fields["timestamp"] = now
+        if event.event_id and event_type(event) == "check":
+            fields["dated_on_receipt"] = True
     given = raw.get("event_id")
     if given is not None and given != "" and str(given) != event_id:
         fields["sent_event_id"] = given

@@ -15,7 +15,7 @@ from canopsis.core.structs import prepare
 from canopsis.core.text import is_name
 
 _KNOWN = frozenset(
-    {"event_type", *subject.NAMES, "source_type", "timestamp", "event_id"}
+    {"event_type", *subject.NAMES, "source_type", "timestamp", "event_id", "dated_on_receipt"}
     | {"state", "state_type", "output", "long_output", "author", "perf_data", "perf_data_array"}
 )
 

@@ -56,6 +56,8 @@ def _build_schema(declared: EventType) -> _EventSchema:
     checks = _COMMON | {name: own.check for name, own in declared.fields.items()}
     if issubclass(declared.struct, Action):
         checks |= _ACTION_CHECKS
+    elif declared is EVENT_TYPES["check"]:
+        checks["dated_on_receipt"] = fields.flag_check("dated_on_receipt")
     return _EventSchema(declared.struct, checks, (*subject.REQUIRED, *declared.required))
 
 

@@ -41,6 +41,7 @@ class Check(Event, tag="check"):
         alert_ends: When the alert expires unless it is resent.
         alert_starts: When this occurrence of the alert began, according to its source.
         alert_new: Whether it is a new failure even if the alert already fires, such as another failed run of a job.
+        dated_on_receipt: Set by the API if the source gave an id but no time. Each retry then gets a later time.
         late: Set by the alarm engine if the check is older than the newest check of its alert.
     """
 
@@ -54,6 +55,7 @@ class Check(Event, tag="check"):
     alert_team: str = ""
     alert_url: str = ""
     alert_new: bool = False
+    dated_on_receipt: bool = False
 
 
 def _reports_alert(event: Check) -> bool:

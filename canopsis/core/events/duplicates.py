@@ -22,7 +22,7 @@ Content = tuple[object, ...]
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 
 RETRY_PERIOD = 60.0
-"""A keyed alert or a late check that is sent again with the same id within this many seconds is a retry."""
+"""A keyed alert or a late check that is sent again with the same id within this many seconds can be a retry."""
 
 _REUSED_ID = "reused_event_id"
 _MAX_ID_PREFIX = 55
@@ -109,6 +109,8 @@ def _find_original(event: Event, uses: Sequence[Event], resolved_at: float) -> E
 
     is_superseded = original is not uses[-1] or original.timestamp <= resolved_at
     was_ignored = getattr(original, "late", False)
+    if was_ignored and getattr(event, "state", 0) and not getattr(event, "dated_on_receipt", False):
+        return None  # The source itself says that the check failed at this later time.
     is_alert = getattr(event, "alert_fingerprint", "") or getattr(event, "alert_new", False)
     is_reported_again = (is_alert or was_ignored) and event.timestamp - original.timestamp > RETRY_PERIOD
     return None if is_superseded or is_reported_again else original

@@ -21,7 +21,7 @@ MAX_DEPTH = 10
 
 MAX_NAME = 255
 
-_COMPUTED_FIELDS = COMPUTED | {"late", "outcome"}
+_COMPUTED_FIELDS = COMPUTED | {"late", "outcome", "dated_on_receipt"}
 """The event fields that Canopsis computes. A mapper may not set them."""
 
 _FIELD_HINT = "a field of an event, such as component, state, output or extra.name"

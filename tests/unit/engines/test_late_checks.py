@@ -72,8 +72,7 @@ def test_a_clock_that_was_set_back_opens_an_alarm_after_two_minutes(chain, on_ti
     chain.check(2, age=3600, **fields)
     assert chain.open_alarm()["created"] == chain.store.now
     failures = [check for check in chain.logged_checks() if check.state]
-    # With one id, the checks of one minute are retries.
-    assert [check.late for check in failures] == [True] * (2 if "event_id" in fields else 4) + [False]
+    assert [check.late for check in failures] == [True] * 4 + [False]
     assert failures[-1].sent_timestamp == chain.store.now - 3600
 
 

@@ -51,9 +51,17 @@ def test_a_failure_is_no_retry_after_a_recovery_with_its_id(chain):
 
 def test_a_failure_is_no_retry_of_one_that_was_ignored_as_late(chain):
     chain.check(0)
-    chain.check(2, event_id="x", age=100)
+    chain.check(2, event_id="x", age=10)
     chain.check(2, event_id="x")
     assert chain.states() == [2]
+
+
+def test_a_late_failure_that_only_the_api_has_dated_again_is_a_retry(chain):
+    chain.check(0)
+    chain.check(2, event_id="x", age=10, dated_on_receipt=True)
+    chain.check(2, event_id="x", dated_on_receipt=True)
+    assert chain.states() == []
+    assert len(chain.logged_checks()) == 2
 
 
 def test_a_prompt_retry_of_a_late_recovery_does_not_end_the_newer_failure(chain):

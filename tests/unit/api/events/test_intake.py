@@ -123,6 +123,11 @@ def test_ignored_fields_produce_warnings_for_each_event(api):
     assert api.broker.events[1] == sent[1], "it goes on as it came: the engines mend it the same way"
 
 
+def test_a_check_with_an_id_but_no_time_is_marked_as_dated_on_receipt(api):
+    api.post(EVENTS, [event(event_id="a"), event(event_id="b", timestamp=1_700_000_000), event()], "operator")
+    assert [published.get("dated_on_receipt") for published in api.broker.events] == [True, None, None]
+
+
 def test_malformed_event_id_is_replaced_with_a_warning_and_kept_as_sent_event_id(api):
     answer = api.post(EVENTS, event(event_id="a b"), "operator")
     [reported] = answer.json["data"]
@@ -209,7 +214,7 @@ def test_conflicting_event_id_rejects_only_that_event(api):
     assert answer.status_code == 207
     assert [each["status"] for each in answer.json["data"]] == ["accepted", "accepted", "refused"]
     assert answer.json["data"][2]["field"] == "event_id"
-    assert api.broker.events == [each | {"timestamp": NOW} for each in sent[:2]]
+    assert api.broker.events == [each | {"timestamp": NOW, "dated_on_receipt": True} for each in sent[:2]]
 
 
 def test_the_same_event_twice_counts_once(api):
