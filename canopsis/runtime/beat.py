@@ -43,6 +43,9 @@ RETRY_SECONDS = 2.0
 STARTUP_DELAY = 2.0
 """Seconds before the first periodic run. It is short so that a new site shows its own metrics soon."""
 
+MIN_EARLY_INTERVAL = 0.25
+"""Seconds between two beats of an engine that asks for early ones. Under load, several timers thus share a beat."""
+
 STUCK_INTERVALS = 60
 """A beat is stuck once one step of it has taken this many of its intervals, and at least this many seconds."""
 
@@ -202,6 +205,12 @@ class BeatScheduler:
         for task in due:
             if task.beats:
                 self._watch(task, partial(self._beat, task, now))
+                self._schedule_early_beat(task, now)
+
+    def _schedule_early_beat(self, task: BeatTask, now: float) -> None:
+        if task.has_lease and task.engine.name not in self._failures:
+            wanted = time.monotonic() + task.engine.next_beat_at() - time.time()
+            task.due = min(task.due, max(wanted, now + MIN_EARLY_INTERVAL))
 
     def _watch(self, task: BeatTask, work: Callable[[], object]) -> None:
         """Run part of a periodic task, and log only when it starts failing or recovers."""

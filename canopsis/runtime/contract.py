@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import groupby
+from math import inf
 from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 import msgspec
@@ -214,6 +215,10 @@ class Engine:
     def urgency_filter(self, ctx: Context) -> Callable[[Sequence[Event]], Sequence[bool]] | None:  # noqa: ARG002
         """In a storm, return a function that says for each waiting event whether it may pass other entities' events."""
         return None
+
+    def next_beat_at(self) -> float:
+        """Return a Unix time at which ``beat`` should run, even if its interval has not passed."""
+        return inf
 
     def forget_beat(self) -> None:
         """Discard the state that ``beat`` has cached, because another instance has run it. Called in its thread."""

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
+from math import inf
 from typing import Any
 
 from msgspec import structs
 
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.notice import Phase
 from canopsis.core.notifications.rounds import RoundResult, run_round
 from canopsis.core.notifications.rule import CompiledRule, NotificationRule
 from canopsis.core.notifications.wording import MAX_LISTED
@@ -34,6 +36,9 @@ from canopsis.store.notifications import alarm_changes, notices, results, unnoti
 
 MAX_INPUTS = 2000
 """The maximum number of alarm changes, of timers and of delivery results that one round processes."""
+
+MAX_PUNCTUAL_DELAY = 10.0
+"""A rule's delay of up to this many seconds ends with a beat of its own. A longer one waits for the regular beat."""
 
 
 class Dispatcher:
@@ -56,6 +61,12 @@ class Dispatcher:
         self._has_just_applied_edits = False
         self._undecided: set[str] = set()
         """The alarms whose last round failed."""
+        self._delay_ends: set[float] = set()
+
+    @property
+    def next_due_at(self) -> float:
+        """When the next short delay of a rule ends. This only makes pages punctual: the stored timers decide."""
+        return min(self._delay_ends, default=inf)
 
     def read_changes(self, now: float, ctx: Context) -> alarm_changes.UnreadChanges:
         """Return the next alarm changes. They stay queued until they are dispatched. Raises StoreError."""
@@ -77,6 +88,7 @@ class Dispatcher:
         self._has_just_applied_edits = False
 
         changes = [each for each in unread.changes if each is not alarm_changes.UNREADABLE]
+        self._delay_ends = {at for at in self._delay_ends if at > now}
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
         settled = ctx.ask(results.find_unreported, MAX_INPUTS)
         if not unread.done and not due and not settled:
@@ -147,6 +159,8 @@ class Dispatcher:
                 has_backlog=has_backlog,
             )
             self._followers.invalidate(result.notices.values())
+            timers = (notice.wake_at for notice in result.notices.values() if notice.phase is Phase.WAITING)
+            self._delay_ends.update(at for at in timers if at and at < now + MAX_PUNCTUAL_DELAY)
             self._failed.attempt("runbooks in messages", runbooks.add_to_messages, result, now)
             effects = _effects_of(result, now, ctx)
             effects.write |= self._failed.attempt("saved pages", runbooks.record_saved_pages, result) or {}

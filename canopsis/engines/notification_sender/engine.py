@@ -56,6 +56,9 @@ class NotificationSender(Engine):
             self._start_turns(now, ctx, beat_began=began)
         return self._dispatcher.dispatch(unread, now, ctx)
 
+    def next_beat_at(self) -> float:
+        return self._dispatcher.next_due_at
+
     def forget_beat(self) -> None:
         self._dispatcher = Dispatcher(self._rules, self._directory, self.failed_items)
 

@@ -434,6 +434,18 @@ def test_the_sender_reads_each_follower_of_a_growing_group_once(outage, monkeypa
     assert len(read) == len(set(read)) == 480
 
 
+def test_the_sender_asks_for_a_beat_when_a_first_page_is_due(site, monkeypatch):
+    sender = NotificationSender(SenderOptions())
+    monkeypatch.setattr(sender, "_start_turns", lambda *_, **__: None)
+    site.beats["dispatcher"] = sender.beat
+    site.checks(2, ["web"])
+    failed_at = site.now
+    site.run(2)
+    assert sender.next_beat_at() == failed_at + 5
+    site.run(4)
+    assert sender.next_beat_at() == float("inf")
+
+
 def test_a_worker_that_regains_the_periodic_task_knows_the_causes_that_opened_meanwhile(site):
     site.run(1)
     first_worker = site.beats["alarm"].__self__

@@ -344,6 +344,15 @@ class TestBeats:
         assert (written, publishing.published.count(sent)) == done
         assert engine.forgotten_beats == 1
 
+    @pytest.mark.parametrize(("seconds", "expected_beats"), [(0.1, 1), (0.3, 2)])
+    def test_an_engine_gets_an_early_beat_at_most_four_times_a_second(self, leases, seconds, expected_beats):
+        engine = FakeEngine("alarm")
+        engine.next_beat_at = time.time
+        scheduler, now = beats(FakePublishing(), engine), time.monotonic() + 100
+        scheduler.turn(now)
+        scheduler.turn(now + seconds)
+        assert engine.beaten == len(leases.calls) == expected_beats
+
     def test_an_engine_without_a_periodic_task_publishes_metrics_and_takes_no_lease(self, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made = beats(publishing, engine)
