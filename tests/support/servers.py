@@ -310,8 +310,8 @@ class RabbitMQ(Server):
             "RABBITMQ_LOG_BASE": str(self.folder / "log"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(plugins),
             "RABBITMQ_CONFIG_FILE": str(conf),
-            # The first flag matches a single-host site. The second leaves CPU time for parallel tests.
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+SP 50:50 +sbwt none",
+            # As on a single-host site.
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+SP 50:50 +sbwt none +sbwtdcpu none +sbwtdio none",
         }
 
     def settings(self) -> AmqpSettings:
