@@ -19,12 +19,14 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
+import cpu_share
 import raw_kombu
 from figures import cpu_seconds, percentile, table
 from load import ENTITIES, MIXES, REPEATING, Mix, Sender, bodies, endless, warm_up
 from site_of_benchmark import Site, filled, grouped_alone, own_engines, own_servers, running_site
 
 from canopsis.ops import wait
+from canopsis.store.coordination import leases
 from canopsis.store.entities import timers as entity_timers
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client
@@ -55,6 +57,7 @@ class Case:
     grouping: str = "two hops"
     entities: int = ENTITIES
     connector: str = ""
+    worker_share: float = 0.0
 
     def title(self) -> str:
         kind = "single" if self.size == 1 else f"arrays of {self.size}"
@@ -111,7 +114,9 @@ class Run:
         sender = Sender(ConfirmingPublisher(self.connection, window=4000), self.name + "b", self.case.size)
         cpu, began = self._cpu(), time.monotonic()
         probes = self.new_probes() if self.case.rate else None
-        stored = self._load(sender, warm, probes)
+        workers = [instance["pid"] for instance in leases.instances(self.db, 30.0) if instance["process"] == "worker"]
+        with cpu_share.limited(workers if self.case.worker_share else (), self.case.worker_share):
+            stored = self._load(sender, warm, probes)
         elapsed = time.monotonic() - began
         sender.flush()
         probe_count = probes.finish() if probes else 0
@@ -309,7 +314,7 @@ def _measure(site: Site, case: Case, arguments: argparse.Namespace) -> dict[str,
     engines = nullcontext(site) if arguments.prefix else own_engines(site, chain, workers=workers)
     with engines as running, client.opened(running.store) as db:
         running.await_ready(db)
-        figures = Run(running, db, case).measure()
+        figures = Run(running, db, replace(case, worker_share=arguments.worker_share)).measure()
         if not arguments.prefix:
             _checkpoint(running)
         return figures | _disk(db)
@@ -354,9 +359,13 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=60.0, help="length of each run (default 60)")
     parser.add_argument("--stored", type=int, default=0, help="store so many events first; all runs keep them")
     parser.add_argument("--workers", type=int, default=1, help="instances of the worker (default 1)")
+    parser.add_argument("--worker-share", type=float, default=0, help="limit each worker to this share of a core")
     parser.add_argument("--only", default="", help="only runs whose name contains this")
     parser.add_argument("--json", type=Path, help="write all figures to this file")
-    return parser.parse_args()
+    arguments = parser.parse_args()
+    if arguments.worker_share and arguments.prefix:
+        parser.error("--worker-share limits only the workers that the benchmark starts. Leave out --prefix.")
+    return arguments
 
 
 if __name__ == "__main__":

@@ -114,11 +114,11 @@ def icinga() -> Iterator[Target]:
 
 
 @contextmanager
-def alertmanager() -> Iterator[Target]:
+def alertmanager(config: str = _ALERTMANAGER_CONFIG) -> Iterator[Target]:
     """Run the Alertmanager that the tests use, which is Debian's."""
     port, program = free_port(), locate("alertmanager", "bin/alertmanager")
     with TemporaryDirectory() as folder:
-        Path(folder, "config.yml").write_text(_ALERTMANAGER_CONFIG)
+        Path(folder, "config.yml").write_text(config)
         command = ["env", "-C", str(program.parents[1] / "share"), str(program), f"--config.file={folder}/config.yml"]
         command += [f"--storage.path={folder}", "--cluster.listen-address=", f"--web.listen-address={HOST}:{port}"]
         with _running(command, port, Path(folder)):
