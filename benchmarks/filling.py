@@ -12,12 +12,12 @@ import msgspec
 from load import ENTITIES, OUTPUT, RESOURCES, Body, bodies
 from msgspec import structs
 
+from canopsis.base.ids import new_id
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
-from canopsis.ids import new_id
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Engine
 from canopsis.store import alarms, metrics

@@ -29,7 +29,7 @@ from figures import table
 from rules import save
 from site_of_benchmark import Site, own_engines, own_servers
 
-from canopsis.core.notifications.receiver import DEFAULT_PER_MINUTE
+from canopsis.core.notifications.recipients.receiver import DEFAULT_PER_MINUTE
 from canopsis.ops import wait
 from canopsis.store import notifications
 from canopsis.store.mongo import client

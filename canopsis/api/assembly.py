@@ -24,8 +24,8 @@ from canopsis.api.reference import index
 from canopsis.api.settings import WebSettings
 from canopsis.api.status import health
 from canopsis.api.stream.streams import Streams
+from canopsis.base.ids import new_id
 from canopsis.core.masking import hide_keys
-from canopsis.ids import new_id
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 

@@ -10,8 +10,8 @@ from typing import Any as _Any
 
 from canopsis.api.limits import THREADS as _THREADS
 from canopsis.api.server.traffic import SHARED as _TRAFFIC
-from canopsis.malloc_tuning import trim_heap as _trim_heap
-from canopsis.malloc_tuning import tune_malloc as _give_back
+from canopsis.base.malloc_tuning import trim_heap as _trim_heap
+from canopsis.base.malloc_tuning import tune_malloc as _give_back
 
 worker_class = "canopsis.api.server.post_worker.PostWorker"
 threads = _THREADS

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from canopsis.settings import CaFile, setting
+from canopsis.base.settings import CaFile, setting
 
 NAME_PLACEHOLDER = "{name}"
 """The placeholder in ``user_dn`` for the user name typed at login."""

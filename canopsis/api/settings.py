@@ -6,8 +6,8 @@ from typing import Annotated, TypeVar
 
 from canopsis.api.login_settings import LOGIN_SETTINGS, LoginSettings
 from canopsis.api.services import SERVICES
+from canopsis.base.settings import setting
 from canopsis.core.health import Process
-from canopsis.settings import setting
 
 Network = IPv4Network | IPv6Network
 

@@ -18,7 +18,7 @@ from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.fields import MAX_DURATION
-from canopsis.core.notifications.wording import counted
+from canopsis.core.notifications.messages.wording import counted
 from canopsis.core.schedules.durations import read_duration
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import wait

@@ -29,8 +29,8 @@ from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.entities import entity
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import search
-from canopsis.core.notifications.state_names import STATE_NAMES
-from canopsis.core.notifications.wording import counted, title_of
+from canopsis.core.notifications.messages.wording import counted, title_of
+from canopsis.core.notifications.why.state_names import STATE_NAMES
 from canopsis.core.status import NAMES as STATUSES
 from canopsis.core.status import OFF, STATES, WEIGHTS
 from canopsis.errors import InputError, SiteError, truncate

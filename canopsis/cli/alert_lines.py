@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from canopsis.core.alarms.alarm import OPERATOR_MARKS, Alert
-from canopsis.core.notifications.message_alerts import shown_labels
-from canopsis.core.notifications.wording import format_time
+from canopsis.core.notifications.messages.message_alerts import shown_labels
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.status import STATES
 from canopsis.core.text import escape_controls
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from datetime import UTC, datetime
 
-from canopsis.ids import new_id
+from canopsis.base.ids import new_id
 from canopsis.ops.prefix import user_name
 from canopsis.store.access.audit import Entry
 

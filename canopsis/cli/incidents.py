@@ -19,8 +19,8 @@ from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
 from canopsis.core.incidents.incident import IncidentRole
 from canopsis.core.status_pages.status_page import Phase
+from canopsis.core.text import LANGUAGES
 from canopsis.errors import SiteError
-from canopsis.translations import LANGUAGES
 
 EXAMPLES = """
 canopsis incidents declare sw-par-01                          from the newest alarm of a host

@@ -10,7 +10,7 @@ from urllib.parse import quote
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json
 from canopsis.client.apiclient import PREFIX, Api
-from canopsis.core.notifications.receiver import KIND
+from canopsis.core.notifications.recipients.receiver import KIND
 from canopsis.ops.wait import until
 
 EXAMPLES = """

@@ -13,7 +13,7 @@ from canopsis.cli.common import DONE, command, parser, print_line, show_json, ta
 from canopsis.cli.site_api import site_api
 from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.client.apiclient import PREFIX, Api
-from canopsis.core.notifications.wording import format_time, join_names
+from canopsis.core.notifications.messages.wording import format_time, join_names
 from canopsis.core.parameters import read_moment
 from canopsis.errors import InputError
 

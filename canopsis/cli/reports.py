@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 import msgspec
 
+from canopsis.base.translations import translate
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.client.apiclient import PREFIX, Api
@@ -19,8 +20,8 @@ from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.subjects import KINDS
 from canopsis.core.reports.tables import document_of
 from canopsis.core.schedules.periods import PERIODS
+from canopsis.core.text import LANGUAGES
 from canopsis.errors import InputError, SiteError
-from canopsis.translations import LANGUAGES, translate
 
 EXAMPLES = """
 canopsis reports show                                    last week

@@ -17,7 +17,7 @@ from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
 from canopsis.core.status_pages.status_page import KIND, Phase, ReportedState
 from canopsis.core.status_pages.subscribers import parse_address, subscriber_id
-from canopsis.translations import LANGUAGES
+from canopsis.core.text import LANGUAGES
 
 EXAMPLES = """
 canopsis status-pages apply page.yml

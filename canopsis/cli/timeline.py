@@ -9,7 +9,7 @@ from canopsis.cli.maintenance import times
 from canopsis.cli.site_api import site_api
 from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.client.apiclient import PREFIX
-from canopsis.translations import LANGUAGES
+from canopsis.core.text import LANGUAGES
 
 EXAMPLES = """
 canopsis timeline sw-par-01 > incident.md       the newest alarm of a host, with the alarms grouped under it

@@ -11,10 +11,10 @@ import threading
 import time
 from collections.abc import Sequence
 
-from canopsis import log_format
+from canopsis.base import log_format
 from canopsis.cli.audit_trail import operator
 from canopsis.cli.common import DONE, NOT_DONE, command, own_prefix, parser, print_error, print_line
-from canopsis.core.notifications.wording import format_time
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.schedules.durations import seconds_of
 from canopsis.core.watchdog.messages import sample_message
 from canopsis.errors import DeliveryError, InputError, SiteError

@@ -13,7 +13,7 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from canopsis.pidfd import pidfd_open
+from canopsis.base.pidfd import pidfd_open
 
 UNKNOWN = 3
 MAX_OUTPUT = 1 << 20

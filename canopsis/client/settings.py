@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Annotated
 
-from canopsis.settings import CaFile, setting, time_limit
+from canopsis.base.settings import CaFile, setting, time_limit
 
 
 @dataclass(frozen=True, slots=True)

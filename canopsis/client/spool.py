@@ -19,7 +19,7 @@ from typing import Any, BinaryIO
 
 import msgspec
 
-from canopsis import spool_files
+from canopsis.base import spool_files
 from canopsis.client.sending import Event, Sender, SendResult, with_defaults
 from canopsis.errors import SiteAwayError, SiteError
 

@@ -158,6 +158,21 @@ _MOVES = (
     ("store.mongo", "store", "expiry"),
     ("store.outbox", "store.notifications", "about_alarm digests lanes tickets"),
     ("transport", "transport", "names:dns stamps:timestamps table:header_table"),
+    # Moved after 1.1.0.
+    ("", "base", "atomic_files call_batcher extensions ids log_format malloc_tuning pidfd settings spool_files"),
+    ("", "base", "translations"),
+    ("core.notifications", "core.notifications.paging", "alert_clock alert_matching alert_problems changes"),
+    ("core.notifications", "core.notifications.paging", "delayed_checks escalation_and_handover fallback holds"),
+    ("core.notifications", "core.notifications.paging", "ladders legacy_notices manual_pages notice outgoing"),
+    ("core.notifications", "core.notifications.paging", "past_problems problem_clock recurrence resumption rounds"),
+    ("core.notifications", "core.notifications.paging", "routing situation state_machine updates"),
+    ("core.notifications", "core.notifications.why", "problem_state state_names"),
+    ("core.notifications", "core.notifications.messages", "ack_links context digest_summary message message_alerts"),
+    ("core.notifications", "core.notifications.messages", "message_content message_reasons message_status"),
+    ("core.notifications", "core.notifications.messages", "message_subjects rendering webhook_subjects wording"),
+    ("core.notifications", "core.notifications.recipients", "address_masking directory mail_server receiver"),
+    ("engines.reports", "engines.on_call", "shift_notices"),
+    ("engines.reports", "engines.incidents", "incidents:timelines"),
 )
 """Each row has the old package, the new package, and the modules as ``name`` or ``old:new``."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from canopsis.core.notifications.ack_links import mask_tokens
+from canopsis.core.notifications.messages.ack_links import mask_tokens
 
 HIDDEN = "***"
 

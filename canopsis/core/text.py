@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 import unicodedata
 from hashlib import blake2b
-from typing import Literal, TypeGuard
+from typing import Literal, TypeGuard, get_args
 
 Language = Literal["en", "fr"]
+LANGUAGES: tuple[Language, ...] = get_args(Language)
 
 MAX_NAME = 255
 """Maximum characters of a name, an author, a tag or a metric name."""

@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
+from canopsis.base.ids import new_id
 from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Cause
 from canopsis.core.alarms.change import LifecycleRules
@@ -19,7 +20,6 @@ from canopsis.core.facts import KnownEntity
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext
 from canopsis.demo import company
 from canopsis.demo.company import CHECKS, HOSTS, PING, Document, Host, Service
-from canopsis.ids import new_id
 
 MINUTE, HOUR, DAY = 60, 3600, 86_400
 HISTORY_SECONDS = 28 * DAY

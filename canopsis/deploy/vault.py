@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from canopsis.atomic_files import write_atomically
+from canopsis.base.atomic_files import write_atomically
 from canopsis.deploy.home import Site, run_ansible_program
 from canopsis.errors import SiteError
 

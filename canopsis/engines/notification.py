@@ -1,4 +1,4 @@
-"""The notification engine: matches alarm changes against notification rules (``core/notifications/routing.py``).
+"""The notification engine: matches alarm changes against notification rules (``core/notifications/paging/routing.py``).
 
 It queues each relevant change for ``notification_sender/dispatcher.py``, in the same transaction as the alarm.
 Its periodic task is the safety check, so that every chain that notifies has one, outside the sender's process.
@@ -12,11 +12,11 @@ from math import inf
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.events.event import Event
-from canopsis.core.notifications import receiver
-from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import RESOLVED, happened
-from canopsis.core.notifications.holds import Alert
-from canopsis.core.notifications.routing import Routing, find_request, is_relevant, route_change
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.holds import Alert
+from canopsis.core.notifications.paging.routing import Routing, find_request, is_relevant, route_change
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.rule import KIND, Mode, Rules
 from canopsis.engines.safety_check import SafetyCheck
 from canopsis.runtime.contract import Batch, Context, Effects, Engine

@@ -6,8 +6,8 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from canopsis import extensions
-from canopsis.extensions import LoadedExtensions
+from canopsis.base import extensions
+from canopsis.base.extensions import LoadedExtensions
 from canopsis.runtime.manifest import GROUP, Manifest, Registry
 
 _PACKAGE = "canopsis.engines"

@@ -11,12 +11,12 @@ from canopsis.core.alarms.change import display_name
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.entities.entity import id_of
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications import directory
-from canopsis.core.notifications.notice import Notice
-from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.messages.wording import name_of, one_line
+from canopsis.core.notifications.paging.notice import Notice
+from canopsis.core.notifications.paging.outgoing import notification_id
+from canopsis.core.notifications.recipients import directory
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.notifications.why.diagnosis import continues_named_problem, diagnose
-from canopsis.core.notifications.wording import name_of, one_line
 from canopsis.core.safety_check import (
     CRITICAL,
     INTERVAL,

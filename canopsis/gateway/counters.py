@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-from canopsis.atomic_files import write_atomically
+from canopsis.base.atomic_files import write_atomically
 
 FILE = "counters.json"
 

@@ -13,12 +13,12 @@ from hashlib import blake2b
 
 import msgspec
 
+from canopsis.base.ids import derived_id
 from canopsis.core.batches import chunks
 from canopsis.errors import UndecodableError
 from canopsis.gateway.connections import open_connection
 from canopsis.gateway.readers import TIMEOUT, ReaderError, ReaderSession
 from canopsis.gateway.settings import ImapSettings
-from canopsis.ids import derived_id
 from canopsis.outbound import oauth
 from canopsis.outbound.http_client import Client, tls_context
 from canopsis.outbound.proxy import site_proxy

@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from canopsis.atomic_files import write_atomically
+from canopsis.base.atomic_files import write_atomically
 from canopsis.client.apiclient import Api
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import ConfigError, SiteError

@@ -16,7 +16,7 @@ from typing import TypeVar
 
 import msgspec
 
-from canopsis.atomic_files import write_atomically
+from canopsis.base.atomic_files import write_atomically
 from canopsis.errors import CanopsisError
 from canopsis.gateway.forwarder import STATUS_SECONDS
 from canopsis.gateway.intake import MAX_BATCH_MESSAGES, Intake

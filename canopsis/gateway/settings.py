@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from canopsis.settings import setting
+from canopsis.base.settings import setting
 
 SNMP_USER = "snmp_user:"
 """The prefix of the sections of SNMPv3 users, as in ``[snmp_user:monitor]``."""

@@ -9,8 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from canopsis import spool_files
-from canopsis.atomic_files import write_atomically
+from canopsis.base import spool_files
+from canopsis.base.atomic_files import write_atomically
 
 FOLDER = "spool"
 

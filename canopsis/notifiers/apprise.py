@@ -7,7 +7,7 @@ import logging
 import re
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.notifiers.http_call import is_later
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, secret, setting, without_secrets

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings
 
 _LOG = logging.getLogger(__name__)

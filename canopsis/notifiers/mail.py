@@ -13,9 +13,9 @@ from typing import Annotated, Self
 
 from msgspec import Meta, structs
 
-from canopsis.core.notifications import mail_server
-from canopsis.core.notifications.mail_server import DEFAULT, MailServer
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients import mail_server
+from canopsis.core.notifications.recipients.mail_server import DEFAULT, MailServer
 from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.errors import DeliveryError, InputError, SendingLimitError, UnknownMailboxError, bounded
 from canopsis.notifiers import smtp_login

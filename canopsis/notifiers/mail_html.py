@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from minijinja import Environment
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.notifiers.buttons import ACKNOWLEDGE, buttons_of
 from canopsis.notifiers.texts import color_of, subject_of
 

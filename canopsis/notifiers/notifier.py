@@ -12,9 +12,9 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 
-from canopsis import extensions
-from canopsis.core.notifications.ack_links import mask_tokens
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.base import extensions
+from canopsis.core.notifications.messages.ack_links import mask_tokens
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.core.structs import prepare, to_input_error
 from canopsis.errors import DeliveryError, InputError
 from canopsis.outbound import http_client

@@ -9,11 +9,11 @@ from dataclasses import replace
 
 import msgspec
 
-from canopsis.core.notifications.digest_summary import urgent_statuses
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.message_content import Fact, MessageContent
-from canopsis.core.notifications.message_status import ACTIVE_STATUSES, worst_state
-from canopsis.core.notifications.wording import ELLIPSIS
+from canopsis.core.notifications.messages.digest_summary import urgent_statuses
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message_content import Fact, MessageContent
+from canopsis.core.notifications.messages.message_status import ACTIVE_STATUSES, worst_state
+from canopsis.core.notifications.messages.wording import ELLIPSIS
 from canopsis.core.status import STATES
 
 OPEN = "Open in Canopsis"

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import msgspec
 
-from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.http_call import (
     MOST_SHOWN,

@@ -13,7 +13,7 @@ from ipaddress import ip_address, ip_network
 from typing import Annotated
 from urllib.parse import quote, urlsplit
 
-from canopsis.settings import setting
+from canopsis.base.settings import setting
 
 LOOPBACK = ("localhost", "127.0.0.0/8", "::1")
 """Loopback addresses are never proxied, because the proxy would connect to its own host."""

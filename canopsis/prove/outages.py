@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Protocol
 
+from canopsis.base.pidfd import pidfd_open, pidfd_send_signal
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.host.processes import all_processes
 from canopsis.ops.host.programs import ENGINES, members
 from canopsis.ops.host.supervisor import RUNNING, Supervisor
-from canopsis.pidfd import pidfd_open, pidfd_send_signal
 
 KINDS = {
     "engines": ENGINES,

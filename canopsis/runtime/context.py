@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Concatenate, ParamSpec, TypeVar
 
-from canopsis.ids import new_id
+from canopsis.base.ids import new_id
 from canopsis.store.mongo.client import Store
 
 P = ParamSpec("P")

@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Mapping
 
-from canopsis import log_format, malloc_tuning
+from canopsis.base import log_format, malloc_tuning
 from canopsis.core.health import MAX_LISTED_ITEMS
 from canopsis.errors import StoreError, bounded
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from graphlib import TopologicalSorter
 from typing import TYPE_CHECKING, Annotated
 
+from canopsis.base.settings import setting
 from canopsis.core.chain import WORKER, Link, faults
 from canopsis.errors import ConfigError
 from canopsis.runtime.manifest import Registry
-from canopsis.settings import setting
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
-from canopsis import extensions
+from canopsis.base import extensions
 from canopsis.core.events.json_body import loads
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.text import name_of, replace_controls, shorten_name

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from canopsis.core.notifications import directory, mail_server, receiver, rule
+from canopsis.core.notifications import rule
 from canopsis.core.notifications.readiness import DAYS, ReadinessCheck, ReadinessFinding
+from canopsis.core.notifications.recipients import directory, mail_server, receiver
 from canopsis.core.on_call import absences, contact, rota
 from canopsis.core.on_call.overrides import not_ended
 from canopsis.core.push import push_address

@@ -8,8 +8,9 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications import mail_server, notification_settings, receiver
+from canopsis.core.notifications import notification_settings
 from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.notifications.recipients import mail_server, receiver
 from canopsis.core.on_call import contact, rota
 from canopsis.store import demo, entities, notifications, rules
 from canopsis.store.mongo.client import Store, store_errors

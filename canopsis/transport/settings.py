@@ -4,7 +4,7 @@ import ssl
 from dataclasses import dataclass, field
 from typing import Annotated, Literal
 
-from canopsis.settings import CaFile, Password, Tls, setting, time_limit
+from canopsis.base.settings import CaFile, Password, Tls, setting, time_limit
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from canopsis.core.notifications.notice import EscalationRun, LogEntry, Notice, Page, Phase, Recipient, notice_id
+from canopsis.core.notifications.paging.notice import EscalationRun, LogEntry, Notice, Page, Phase, Recipient, notice_id
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.store import notifications
 from canopsis.store.mongo import write

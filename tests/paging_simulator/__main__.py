@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 
 import canopsis
+from canopsis.compat.moved_modules import MOVED
 from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.oracle import VIOLATION_KINDS, check_day
 from tests.paging_simulator.runner import Summary, run_days, simulate
@@ -56,9 +57,19 @@ def rerun_with_release(release: str) -> int:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
         with Path(folder, "canopsis", "errors.py").open("a") as errors:
             errors.write("WriteConflict = Fenced\n")  # The memory store raises this error under its later name.
+        add_later_module_paths(Path(folder))
         environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(ROOT)])}
         command = [sys.executable, "-m", "tests.paging_simulator", *sys.argv[1:]]
         return subprocess.run(command, cwd=folder, env=environment, check=False).returncode
+
+
+def add_later_module_paths(release: Path) -> None:
+    """Let the simulator import a release's modules by the paths that they have today."""
+    for old, new in MOVED.items():
+        old_file, new_file = (release / f"{name.replace('.', '/')}.py" for name in (old, new))
+        if old_file.exists() and not new_file.exists():
+            new_file.parent.mkdir(parents=True, exist_ok=True)
+            new_file.write_text(f"from {old} import *\n")
 
 
 def run_in_parallel(seeds: range, pipeline: str, jobs: int) -> Summary:

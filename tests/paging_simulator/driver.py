@@ -16,6 +16,7 @@ from math import floor, inf
 
 import msgspec
 
+from canopsis.base.ids import derived_id
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import EVENT_TYPES
@@ -25,7 +26,6 @@ from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
 from canopsis.core.lifecycle import timers
 from canopsis.core.status import FLAPPING
-from canopsis.ids import derived_id
 from tests.paging_simulator import documents, payloads, scenario
 from tests.paging_simulator.documents import MIDNIGHT
 from tests.paging_simulator.observations import (

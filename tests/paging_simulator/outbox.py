@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from math import inf
 
-from canopsis.core.notifications.message_status import worst_state
+from canopsis.core.notifications.messages.message_status import worst_state
 from tests.paging_simulator.observations import Message
 from tests.paging_simulator.scenario import MINUTE, Outage
 

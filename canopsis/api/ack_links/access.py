@@ -11,12 +11,14 @@ from canopsis.api.auth import Identity
 from canopsis.api.grouping import members
 from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule
+from canopsis.base.translations import Texts
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.entities.scope import Scope
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications import receiver, rule
-from canopsis.core.notifications.ack_links import AckLink, parse_link_id, verify_token
-from canopsis.core.notifications.digest_summary import hash_problem
+from canopsis.core.notifications import rule
+from canopsis.core.notifications.messages.ack_links import AckLink, parse_link_id, verify_token
+from canopsis.core.notifications.messages.digest_summary import hash_problem
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call import contact, team
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.errors import CanopsisError, RequestError
@@ -25,7 +27,6 @@ from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
 from canopsis.store.recurrence import find_current_alarm
-from canopsis.translations import Texts
 
 RIGHT = "alarms:act"
 

@@ -19,15 +19,15 @@ from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.events import intake as event_intake
 from canopsis.api.grouping import members
 from canopsis.api.http.call import Call
+from canopsis.base.translations import Texts
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS
-from canopsis.core.notifications.ack_links import AckLink, LinkUse
-from canopsis.core.notifications.context import FROM_MESSAGE
+from canopsis.core.notifications.messages.ack_links import AckLink, LinkUse
+from canopsis.core.notifications.messages.context import FROM_MESSAGE
 from canopsis.errors import RequestError, StoreError, TransportError
 from canopsis.store.access import audit
 from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
-from canopsis.translations import Texts
 
 ActionName = Literal["ack", "snooze"]
 

@@ -10,8 +10,8 @@ from flask import Response, render_template, request
 from canopsis.api.ack_links.texts import ENGLISH, format_duration
 from canopsis.api.http.pages import html_response, preferred_language
 from canopsis.api.http.responses import root_of
+from canopsis.base.translations import translate
 from canopsis.core.status import STATES
-from canopsis.translations import translate
 
 
 def render_page(status: HTTPStatus, **values: object) -> Response:

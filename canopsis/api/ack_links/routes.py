@@ -21,12 +21,13 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.pages import preferred_language
 from canopsis.api.http.responses import one
-from canopsis.core.notifications.ack_links import PATH, AckLink
+from canopsis.base.translations import Texts, translate
+from canopsis.core.notifications.messages.ack_links import PATH, AckLink
 from canopsis.core.parameters import INVISIBLE_CHARACTERS
+from canopsis.core.text import LANGUAGES
 from canopsis.errors import StoreError
 from canopsis.notifiers.phones import twiml
 from canopsis.store.notifications import ack_links
-from canopsis.translations import LANGUAGES, Texts, translate
 
 SnoozeSeconds = Literal["900", "3600", "14400"]
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.translations import Texts
+from canopsis.base.translations import Texts
 
 ENGLISH: Texts = {
     "ok": "OK",

@@ -24,9 +24,9 @@ from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.page import CHANGE_SCOPE, DEFAULT_HOST, PAGE_SOURCE
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule
-from canopsis.core.notifications.address_masking import mask_addresses
-from canopsis.core.notifications.directory import owners_of
-from canopsis.core.notifications.manual_pages import find_next_step
+from canopsis.core.notifications.paging.manual_pages import find_next_step
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
+from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.why.findings import Finding, verdict_at
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES
 from canopsis.core.recent_changes import related_entities

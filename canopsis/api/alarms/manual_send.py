@@ -14,8 +14,8 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
 from canopsis.api.rules.crud import stored_rule, stored_rules
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.receiver import KIND
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.recipients.receiver import KIND
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.notifiers.notifier import notifiers

@@ -12,9 +12,9 @@ from canopsis.api.http.body import WORD, WORDS, read_struct, text, word
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.base.ids import new_id
 from canopsis.core.rules.rule import check_storable
 from canopsis.errors import InputError, RequestError
-from canopsis.ids import new_id
 from canopsis.store import views
 from canopsis.store.mongo.operations import Document
 from canopsis.store.views import View, ViewQuery

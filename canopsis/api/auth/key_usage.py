@@ -14,8 +14,8 @@ from canopsis.api.auth import LoginContext
 from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.log_throttle import LogThrottle
+from canopsis.base.ids import new_id
 from canopsis.errors import StoreError
-from canopsis.ids import new_id
 from canopsis.store.access import audit, users
 from canopsis.store.access.users import AuthKey, User
 

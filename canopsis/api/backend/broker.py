@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from canopsis.api.backend.circuit_breaker import CircuitBreaker
 from canopsis.api.backend.interfaces import BrokerSnapshot, Publication, QueueDepth
-from canopsis.call_batcher import CallBatcher, Task
+from canopsis.base.call_batcher import CallBatcher, Task
 from canopsis.core.health import Server
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect

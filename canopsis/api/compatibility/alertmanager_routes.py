@@ -16,7 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.message_content import is_web_url
+from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.core.parameters import flag, text
 
 resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)

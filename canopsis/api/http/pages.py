@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from flask import Response, request
 
-from canopsis.translations import LANGUAGES
+from canopsis.core.text import LANGUAGES
 
 
 def preferred_language() -> str:

@@ -16,7 +16,7 @@ from flask import Response
 from canopsis.api.http.call import Call
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
-from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
 
 ADDRESS_RIGHT = "contacts:read"
 

@@ -24,7 +24,7 @@ from canopsis.api.incidents.reading import find_incident, has_right
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.incidents.incident import MAX_LINKED_ALARMS, MAX_TITLE, StoredIncident
 from canopsis.core.incidents.timeline import describe_alarm
-from canopsis.core.notifications.wording import one_line
+from canopsis.core.notifications.messages.wording import one_line
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 from canopsis.store.display_names import find_person_names

@@ -13,20 +13,20 @@ from canopsis.api.http.endpoints import ItemLookup
 from canopsis.api.http.responses import many, one
 from canopsis.api.http.visibility import may_see_addresses
 from canopsis.api.reports.timeline import IncidentQuery
+from canopsis.base.translations import Texts, translate
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.incidents.incident import IncidentPublication, MajorIncident, StoredIncident
 from canopsis.core.incidents.review import write_review
 from canopsis.core.incidents.texts import ENGLISH
 from canopsis.core.incidents.timeline import DELIVERY_KINDS, RUN_KINDS, IncidentEntry, format_label
-from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.core.parameters import choice
 from canopsis.core.schedules.zones import zone_of
-from canopsis.core.text import Language
+from canopsis.core.text import LANGUAGES, Language
 from canopsis.store import status_pages
 from canopsis.store.display_names import find_person_names
 from canopsis.store.incidents import collection, downtime, entries
 from canopsis.store.mongo.operations import Document
-from canopsis.translations import LANGUAGES, Texts, translate
 
 _RIGHT_OF_KIND = {
     **dict.fromkeys(DELIVERY_KINDS, "notifications:read"),

@@ -22,7 +22,7 @@ from canopsis.api.keyed_alerts.alerts import KeyedAlerts
 from canopsis.api.recent_changes.routes import find_business_services
 from canopsis.core.events.event import Event
 from canopsis.core.events.json_body import loads
-from canopsis.core.notifications.wording import one_line
+from canopsis.core.notifications.messages.wording import one_line
 from canopsis.core.recent_changes import MAX_SUMMARY, build_changes
 from canopsis.errors import InputError, StoreError
 from canopsis.sources.keyed_alerts import pagerduty

@@ -22,8 +22,8 @@ from canopsis.api.mcp.operations import Operations
 from canopsis.core import status
 from canopsis.core.entities.entity import id_of
 from canopsis.core.incidents.timeline import DELIVERY_KINDS, RUN_KINDS
-from canopsis.core.notifications.message_content import find_runbook
-from canopsis.core.notifications.wording import name_of
+from canopsis.core.notifications.messages.message_content import find_runbook
+from canopsis.core.notifications.messages.wording import name_of
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.subject import entity_label
 from canopsis.errors import InputError, RequestError

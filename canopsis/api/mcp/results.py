@@ -9,7 +9,7 @@ from typing import Any
 
 from canopsis.api.json_encoding import encode
 from canopsis.core.masking import HIDDEN
-from canopsis.core.notifications.ack_links import mask_tokens
+from canopsis.core.notifications.messages.ack_links import mask_tokens
 from canopsis.core.parameters import LATEST
 from canopsis.core.status import STATES
 from canopsis.notifiers.texts import fitted, json_size

@@ -14,7 +14,7 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.notifications.connection_check import ConnectionCheck, check_connection
 from canopsis.api.notifications.references import demand_unused
 from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule
-from canopsis.core.notifications.mail_server import KIND, SECRETS, MailServer
+from canopsis.core.notifications.recipients.mail_server import KIND, SECRETS, MailServer
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
 from canopsis.notifiers.mail import NOTIFIER, check_server

@@ -16,7 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule, stored_rule
 from canopsis.core.config_as_code.items import without_defaults
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.rule import NotificationRule
 from canopsis.core.notifications.write_back import NOTIFIER_PREFIX
 from canopsis.core.rules.rule import ConfigKind, parse

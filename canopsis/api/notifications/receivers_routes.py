@@ -12,7 +12,7 @@ from canopsis.api.http.responses import one
 from canopsis.api.notifications.notifier_settings import crud_with_settings, demand_complete
 from canopsis.api.notifications.references import demand_unused
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
-from canopsis.core.notifications.receiver import KIND, Receiver
+from canopsis.core.notifications.recipients.receiver import KIND, Receiver
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.store.mongo.operations import Document
 

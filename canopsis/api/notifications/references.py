@@ -9,8 +9,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule, stored_rules
 from canopsis.core import slack
 from canopsis.core.config_as_code.items import MUTUALLY_REFERRING_KINDS
-from canopsis.core.notifications import mail_server, notification_settings, receiver
-from canopsis.core.notifications.directory import KINDS, Directory
+from canopsis.core.notifications import notification_settings
+from canopsis.core.notifications.recipients import mail_server, receiver
+from canopsis.core.notifications.recipients.directory import KINDS, Directory
 from canopsis.core.on_call import contact, rota, team
 from canopsis.core.on_call.addresses import ACCOUNT_KINDS, address_of
 from canopsis.core.reports import report_schedule

@@ -28,7 +28,7 @@ from canopsis.api.on_call.team_scope import (
     is_own_rota,
     read_attendance,
 )
-from canopsis.core.notifications.wording import format_time
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.absences import Absence, CoveredShift, override_key
 from canopsis.core.on_call.covers import Cover, list_covers

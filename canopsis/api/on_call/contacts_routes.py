@@ -20,7 +20,7 @@ from canopsis.api.notifications.references import demand_known, demand_no_cycle,
 from canopsis.api.on_call.absences import demand_no_stand_in
 from canopsis.api.on_call.replacement import ContactReplacement, list_references, replace_everywhere
 from canopsis.api.rules.crud import crud_of, stored_rule
-from canopsis.core.notifications import receiver
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, Contact
 from canopsis.core.on_call.inactive import Dependent

@@ -18,8 +18,8 @@ from canopsis.api.notifications.references import demand_known, directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.on_call.contacts_routes import CONTACTS
 from canopsis.api.rules.crud import parse_storable_rule, stored_rule, stored_rules
-from canopsis.core.notifications import receiver
 from canopsis.core.notifications.happenings import TEST
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.on_call import team
 from canopsis.core.on_call.addresses import ADDRESS, address_of

@@ -18,7 +18,7 @@ from canopsis.api.on_call.team_scope import (
     read_attendance,
 )
 from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
-from canopsis.core.notifications import receiver
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.overrides import prune_overrides

@@ -18,7 +18,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.business_services import business_service
 from canopsis.core.entities.entity import business_service_entity, id_of
-from canopsis.core.notifications.message_content import MAX_URL, is_web_url
+from canopsis.core.notifications.messages.message_content import MAX_URL, is_web_url
 from canopsis.core.recent_changes import MAX_SUMMARY, REPORTING_DELAY, RecentChange, build_changes
 from canopsis.core.text import MAX_NAME, NAMES, name_of
 from canopsis.errors import InputError, RequestError

@@ -13,18 +13,18 @@ from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import one
 from canopsis.api.http.visibility import may_see_addresses
+from canopsis.base.translations import translate
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.parameters import choice, text
 from canopsis.core.reports.incident_texts import ENGLISH
 from canopsis.core.reports.incident_timeline import Incident, markdown_of
 from canopsis.core.schedules.zones import zone_of
-from canopsis.core.text import Language
+from canopsis.core.text import LANGUAGES, Language
 from canopsis.errors import RequestError
 from canopsis.store import alarms, display_names, notifications
 from canopsis.store.notifications import about_alarm
-from canopsis.translations import LANGUAGES, translate
 
 MAX_FOLLOWERS = 100
 

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 from gunicorn.glogging import Logger
 
 from canopsis.api.server.traffic import SHARED
+from canopsis.base.log_format import TruncatingFormatter
 from canopsis.core.masking import HIDDEN, hide_keys
-from canopsis.log_format import TruncatingFormatter
 
 _HEADER = re.compile(r"((?:x[-_]canopsis[-_]authkey|authorization|cookie)[\"']*\s*[:=,]?\s*)[^\r\n\"']+", re.IGNORECASE)
 

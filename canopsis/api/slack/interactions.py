@@ -19,8 +19,8 @@ from canopsis.api.http.body import Content
 from canopsis.api.http.call import Call, current_site
 from canopsis.api.http.dispatch import call_operation
 from canopsis.api.http.endpoints import PREFIX
-from canopsis.core.notifications.ack_links import AckLink
-from canopsis.core.notifications.wording import format_time
+from canopsis.core.notifications.messages.ack_links import AckLink
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.slack import COMMAND, ButtonTarget
 from canopsis.errors import InputError, RequestError, StoreError, TransportError
 from canopsis.store.access import users

@@ -21,7 +21,7 @@ from canopsis.api.http.visibility import may_see_addresses
 from canopsis.core import health
 from canopsis.core.forecasts import forecast
 from canopsis.core.forecasts.forecast import Forecast, Limit
-from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.errors import InputError
 from canopsis.store import entities, forecasts
 from canopsis.store.mongo.operations import Document

@@ -13,11 +13,11 @@ from flask import Response, render_template, request
 
 from canopsis.api.http.call import Call, Handler
 from canopsis.api.http.pages import html_response, preferred_language
+from canopsis.base.translations import translate
 from canopsis.core.status_pages.formatting import Formatter
 from canopsis.core.status_pages.status_page import DEFAULT_COLOR, PREFIX, StatusPage, query_of
 from canopsis.core.status_pages.texts import ENGLISH
 from canopsis.errors import RequestError, StoreError
-from canopsis.translations import translate
 
 _LOG = logging.getLogger(__name__)
 

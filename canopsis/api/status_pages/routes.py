@@ -21,7 +21,7 @@ from canopsis.api.rules.crud import MAX_RULE_BYTES, crud_of
 from canopsis.api.status_pages import public, sign_up, subscribers, updates
 from canopsis.api.status_pages.updates import NewIncidentUpdate
 from canopsis.core.business_services import business_service
-from canopsis.core.notifications import mail_server
+from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.rules.rule import parse
 from canopsis.core.status_pages.status_page import KIND, PREFIX, IncidentUpdate, StatusPage, check_logo_content, path_of
 from canopsis.errors import RequestError

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 from canopsis.cli.common import table
 from canopsis.cli.maintenance.times import format_period
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
-from canopsis.core.notifications.wording import counted
+from canopsis.core.notifications.messages.wording import counted
 from canopsis.core.status import STATES
 from canopsis.errors import truncate
 

@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.entities.entity import id_of
-from canopsis.core.notifications.wording import one_line
+from canopsis.core.notifications.messages.wording import one_line
 from canopsis.core.status import STATES
 from canopsis.core.subject import entity_label, names_in, source_type_of
 

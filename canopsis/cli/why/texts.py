@@ -9,13 +9,13 @@ from datetime import datetime
 from canopsis.cli.alarms import describe_link
 from canopsis.cli.alert_lines import format_alert
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.notifications.problem_state import AlertState, ProblemState
+from canopsis.core.notifications.messages.wording import counted
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.notifications.why.dry_run import RuleDryRun, StageResult
 from canopsis.core.notifications.why.explanation import AlarmExplanation, AppliedRule, Delivery, EventTrail
 from canopsis.core.notifications.why.findings import Finding
+from canopsis.core.notifications.why.problem_state import AlertState, ProblemState
 from canopsis.core.notifications.why.summary import ENGINE
-from canopsis.core.notifications.wording import counted
 from canopsis.core.notifications.write_back import WRITE_BACK
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES

@@ -1,4 +1,4 @@
-"""Events with which an operator passes an alarm on. ``core/notifications/manual_pages.py`` sends the pages."""
+"""Events with which an operator passes an alarm on. ``core/notifications/paging/manual_pages.py`` sends the pages."""
 
 from __future__ import annotations
 

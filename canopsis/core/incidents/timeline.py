@@ -9,8 +9,8 @@ import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.incidents.incident import IncidentAlarm
+from canopsis.core.notifications.messages.wording import one_line
 from canopsis.core.notifications.why.explanation import Delivery
-from canopsis.core.notifications.wording import one_line
 from canopsis.core.recent_changes import RecentChange
 from canopsis.core.reports.incident_timeline import alarm_name, recovery_time, step_kind
 from canopsis.core.runbooks.run import Run

@@ -12,7 +12,7 @@ from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.alerts import find_target
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.message_status import worst_state
+from canopsis.core.notifications.messages.message_status import worst_state
 from canopsis.core.notifications.rule import Rules
 from canopsis.core.notifications.write_back import FROM_SOURCE
 from canopsis.core.status import STATES

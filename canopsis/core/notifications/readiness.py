@@ -12,11 +12,11 @@ from msgspec import Meta
 from canopsis.core.budget import spend
 from canopsis.core.health import Problem
 from canopsis.core.matching import pattern
-from canopsis.core.notifications.directory import Audience, Destination, Directory
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.messages.wording import counted, format_time, one_line
+from canopsis.core.notifications.recipients.directory import Audience, Destination, Directory
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.shift_notices import find_quiet_destinations
-from canopsis.core.notifications.wording import counted, format_time, one_line
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.absences import Absence
 from canopsis.core.on_call.addresses import address_of

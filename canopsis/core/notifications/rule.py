@@ -15,13 +15,13 @@ from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
 from canopsis.core.matching import pattern as patterns
-from canopsis.core.notifications.context import CONTEXT_KEY
-from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, TEST, happened
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.message_status import without_recovering_services
-from canopsis.core.notifications.receiver import Receiver
-from canopsis.core.notifications.rendering import SUBJECT, render_message
+from canopsis.core.notifications.messages.context import CONTEXT_KEY
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message_status import without_recovering_services
+from canopsis.core.notifications.messages.rendering import SUBJECT, render_message
+from canopsis.core.notifications.recipients.directory import alarm_roles
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.write_back import NOTIFIER_PREFIX, WRITE_BACK, wants_acknowledgement
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.rules.rule import Rule

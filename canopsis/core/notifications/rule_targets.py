@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
-from canopsis.core.notifications.receiver import PAGER_NOTIFIERS, Receiver
+from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS, Receiver
 from canopsis.core.notifications.rule import NotificationRule
 from canopsis.core.on_call.addresses import address_of
 

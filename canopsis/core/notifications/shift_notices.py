@@ -14,9 +14,9 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.core.notifications.directory import Directory
-from canopsis.core.notifications.receiver import Receiver, find_receiver
-from canopsis.core.notifications.wording import MAX_LISTED, format_time
+from canopsis.core.notifications.messages.wording import MAX_LISTED, format_time
+from canopsis.core.notifications.recipients.directory import Directory
+from canopsis.core.notifications.recipients.receiver import Receiver, find_receiver
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota

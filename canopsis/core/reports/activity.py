@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from math import inf
 from typing import Any, Literal
 
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota

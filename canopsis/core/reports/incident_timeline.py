@@ -10,8 +10,8 @@ from zoneinfo import ZoneInfo
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.worst_state import STATE_STEPS
+from canopsis.core.notifications.messages.wording import one_line
 from canopsis.core.notifications.why.explanation import Delivery
-from canopsis.core.notifications.wording import one_line
 from canopsis.core.reports.incident_texts import ENGLISH
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.zones import local

@@ -1,9 +1,10 @@
 """The names that extensions import for notifications. The code is in ``core/notifications``."""
 
-from canopsis.core.notifications import message, rendering, rule
+from canopsis.core.notifications import rule
 from canopsis.core.notifications.happenings import ESCALATED, HAPPENINGS, NO_EVENTS, REPEATED, RESOLVED, TEST, happened
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.rendering import SUBJECT
+from canopsis.core.notifications.messages import message, rendering
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.rendering import SUBJECT
 from canopsis.core.notifications.rule import BY_HAND, KIND, Escalation, Happening, NotificationRule
 
 # The names of earlier releases.

@@ -10,11 +10,11 @@ from canopsis.core.alarms.change import display_name
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.entities.entity import id_of
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.context import MessageContext, PastProblem
 from canopsis.core.notifications.happenings import RESOLVED, TEST
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.outgoing import notification_id
-from canopsis.core.notifications.wording import format_duration
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.wording import format_duration
+from canopsis.core.notifications.paging.outgoing import notification_id
 from canopsis.core.status import OFF, ONGOING
 from canopsis.core.watchdog.findings import API_KEY, SITE
 from canopsis.core.watchdog.outages import DOWNTIME, Outage

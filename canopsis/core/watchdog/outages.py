@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import msgspec
 
-from canopsis.core.notifications.message import FiledTicket
+from canopsis.core.notifications.messages.message import FiledTicket
 from canopsis.core.watchdog.findings import SITE, is_hidden
 
 DOWNTIME = "downtime"

@@ -19,9 +19,9 @@ from canopsis.core.events.event import SOURCE_ALARM_AUTHOR, Event
 from canopsis.core.facts import host_of
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.lifecycle.timers import internal_event
-from canopsis.core.notifications import directory
 from canopsis.core.notifications import rule as notification_rule
-from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.paging.outgoing import notification_id
+from canopsis.core.notifications.recipients import directory
 from canopsis.core.source_health.observations import UNKNOWN_SOURCE, SourceSample
 from canopsis.core.source_health.report import ALARM_SECONDS, describe_loss
 from canopsis.core.subject import names_in

@@ -13,6 +13,7 @@ from math import inf
 from pathlib import Path
 from time import monotonic
 
+from canopsis.base.ids import new_id
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.runbooks import guards, runbook, transitions
@@ -25,7 +26,6 @@ from canopsis.engines.job_runner.manifest import MANIFEST as MANIFEST  # noqa: P
 from canopsis.engines.job_runner.manifest import RunnerOptions
 from canopsis.engines.job_runner.planner import RunPlanner
 from canopsis.executors.executor import AnsibleInstallation
-from canopsis.ids import new_id
 from canopsis.runtime.contract import Context, Effects, Engine, to_the_chain
 from canopsis.store import alarms
 from canopsis.store.live_rules import LiveRules

@@ -7,6 +7,7 @@ from math import inf
 
 import msgspec
 
+from canopsis.base.ids import derived_id
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.comment import Comment
@@ -14,7 +15,6 @@ from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.runbooks.automation import Automation
 from canopsis.core.runbooks.runbook import Runbooks
 from canopsis.core.subject import NAMES
-from canopsis.ids import derived_id
 from canopsis.runtime.contract import Context, Effects, to_the_chain
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms

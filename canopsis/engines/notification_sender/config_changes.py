@@ -11,7 +11,7 @@ import msgspec
 
 from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.alarms.alerts import subjects_of
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
 from canopsis.store import alarms, change_feed, inactive_contacts

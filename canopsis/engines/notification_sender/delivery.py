@@ -13,9 +13,9 @@ from math import inf
 from typing import TYPE_CHECKING, Any
 
 from canopsis.core import slack
-from canopsis.core.notifications.context import index_person_names, with_names
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import DEFAULT_PER_MINUTE, Receiver, find_receiver
+from canopsis.core.notifications.messages.context import index_person_names, with_names
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients.receiver import DEFAULT_PER_MINUTE, Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
 from canopsis.core.on_call.addresses import account_contact_id

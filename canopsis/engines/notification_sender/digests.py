@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from canopsis.core.notifications import webhook_subjects
-from canopsis.core.notifications.digest_summary import digest_subject, summarize_alarm
-from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.messages import webhook_subjects
+from canopsis.core.notifications.messages.digest_summary import digest_subject, summarize_alarm
+from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications
 from canopsis.store.notifications import ClaimedNotification, Lane, digests

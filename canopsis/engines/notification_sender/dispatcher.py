@@ -14,12 +14,12 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.directory import Directory
-from canopsis.core.notifications.notice import Phase
-from canopsis.core.notifications.rounds import RoundResult, run_round
+from canopsis.core.notifications.messages.wording import MAX_LISTED
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.notice import Phase
+from canopsis.core.notifications.paging.rounds import RoundResult, run_round
+from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.rule import CompiledRule, NotificationRule
-from canopsis.core.notifications.wording import MAX_LISTED
 from canopsis.core.runbooks import runbook
 from canopsis.engines.notification_sender.config_changes import ConfigWatcher
 from canopsis.engines.notification_sender.follower_cache import FollowerCache

@@ -10,7 +10,8 @@ import time
 from typing import TYPE_CHECKING
 
 from canopsis.core import slack
-from canopsis.core.notifications import directory, notification_settings, receiver
+from canopsis.core.notifications import notification_settings
+from canopsis.core.notifications.recipients import directory, receiver
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.on_call import contact, team
 from canopsis.engines.notification_sender.delivery import SenderSnapshot

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from math import inf
 
-from canopsis.core.notifications.notice import Notice, Problem
+from canopsis.core.notifications.paging.notice import Notice, Problem
 from canopsis.store.live_rules import StoreAccess
 from canopsis.store.notifications import notices
 

@@ -7,12 +7,12 @@ from dataclasses import replace
 from functools import cached_property
 from urllib.parse import urlencode
 
-from canopsis.call_batcher import BatchedFunction
+from canopsis.base.call_batcher import BatchedFunction
 from canopsis.core import status
 from canopsis.core.notifications import rule
-from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
-from canopsis.core.notifications.digest_summary import find_acknowledgeable
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
+from canopsis.core.notifications.messages.digest_summary import find_acknowledgeable
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.engines.notification_sender.options import SenderOptions

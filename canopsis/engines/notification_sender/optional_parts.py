@@ -9,7 +9,7 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.rule import DEFAULT_RULE, KIND, CompiledRule
 from canopsis.errors import DeliveryError, StoreError, bounded
 from canopsis.runtime.contract import Context

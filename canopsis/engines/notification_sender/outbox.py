@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from canopsis.call_batcher import BatchedFunction
+from canopsis.base.call_batcher import BatchedFunction
 from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications

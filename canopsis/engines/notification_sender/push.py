@@ -15,8 +15,8 @@ from typing import Annotated
 import msgspec
 
 from canopsis.core.notifications import notification_settings
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import Receiver, find_receiver
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients.receiver import Receiver, find_receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS, ShiftNotice
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.push import Device, check_endpoint

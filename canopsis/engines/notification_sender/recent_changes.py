@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pymongo
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.recent_changes import RecentChange
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Context

@@ -6,7 +6,7 @@ from collections.abc import Collection, Set
 from dataclasses import dataclass, field
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.notice import DeliveryResult, Notice, Problem
+from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Problem
 from canopsis.engines.notification_sender.follower_cache import FollowerCache
 from canopsis.store import alarms
 from canopsis.store.live_rules import StoreAccess
@@ -18,7 +18,7 @@ from canopsis.store.notifications import notices, results
 class StoredRecords:
     """Reads alarms, notification state and delivery results from MongoDB. Every method raises StoreError.
 
-    Implements ``core.notifications.rounds.Records``.
+    Implements ``core.notifications.paging.rounds.Records``.
     """
 
     database: StoreAccess

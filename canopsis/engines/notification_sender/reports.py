@@ -5,8 +5,8 @@ Each schedule has its own queue in the outbox, so a report neither delays a page
 
 from __future__ import annotations
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.reports.report_schedule import KIND, OUTBOX_PREFIX
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.errors import DeliveryError

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.store.notifications import Lane
 
 MAX_HOLD_SECONDS = 10.0

@@ -9,7 +9,7 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.rounds import RoundResult
+from canopsis.core.notifications.paging.rounds import RoundResult
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.runbooks.hold import RepairHold, find_hold
 from canopsis.core.runbooks.run import Run

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from canopsis.core import safety_check
 from canopsis.core.alarms.muting import OPENED
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.store.notifications import ClaimedNotification
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.shift_notices import OUTBOX_PREFIX, QUIET_NOTIFIERS
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.errors import DeliveryError, InputError

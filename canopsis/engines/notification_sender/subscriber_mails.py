@@ -9,13 +9,13 @@ from email.utils import formatdate
 
 from minijinja import Environment
 
+from canopsis.base.translations import translate
 from canopsis.core.status_pages.announcements import Announcement, WorkChange
 from canopsis.core.status_pages.formatting import Formatter
 from canopsis.core.status_pages.status_page import IncidentUpdate, StatusPage, path_of
 from canopsis.core.status_pages.subscribers import SignUp, Subscriber
 from canopsis.core.status_pages.texts import ENGLISH
 from canopsis.notifiers.mail import DOMAIN, MAIL_POLICY
-from canopsis.translations import translate
 
 _POLICY = MAIL_POLICY.clone(refold_source="none")
 """Leaves raw headers alone. Folding would encode a long List-Unsubscribe, and mail programs would ignore it."""

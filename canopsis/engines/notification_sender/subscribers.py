@@ -16,7 +16,7 @@ from math import inf
 
 import msgspec
 
-from canopsis.core.notifications import mail_server
+from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.status_pages.announcements import MAX_AGE, announce_change, announce_update, compare_work
 from canopsis.core.status_pages.planned_work import next_work
 from canopsis.core.status_pages.status_page import KIND, StatusPage

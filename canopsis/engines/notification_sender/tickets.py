@@ -10,7 +10,7 @@ from hashlib import blake2b
 
 import msgspec
 
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.core.subject import NAMES
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, TicketReceipt
 from canopsis.runtime.contract import Context

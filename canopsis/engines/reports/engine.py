@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from time import monotonic
 
-from canopsis.core.notifications import directory
+from canopsis.core.notifications.recipients import directory
 from canopsis.core.reports import report_schedule, report_settings
+from canopsis.engines.incidents.timelines import copy_due_timeline
+from canopsis.engines.on_call.shift_notices import ShiftNotices
 from canopsis.engines.reports.expired_alarms import RetentionSweep, finish_deletion
 from canopsis.engines.reports.expired_history import HistorySweep
-from canopsis.engines.reports.incidents import copy_due_timeline
 from canopsis.engines.reports.mailing import mail_due_report
 from canopsis.engines.reports.manifest import MANIFEST as MANIFEST  # noqa: PLC0414 - its former place
-from canopsis.engines.reports.shift_notices import ShiftNotices
 from canopsis.engines.reports.summing import Summing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.store import retention

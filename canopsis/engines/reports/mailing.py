@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from canopsis.base.translations import translate
 from canopsis.core.reports import tables
 from canopsis.core.reports.report import ReportRequest
 from canopsis.core.reports.report_schedule import ReportSchedule
@@ -17,7 +18,6 @@ from canopsis.store import notifications
 from canopsis.store.mongo.operations import Delete, Insert
 from canopsis.store.reports import mails, progress, reading
 from canopsis.store.reports.progress import ScheduleState
-from canopsis.translations import translate
 
 MAIL_DELAY = 6 * 3600
 """A report is mailed this long after its period, when most problems of the last night have ended."""

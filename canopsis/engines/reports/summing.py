@@ -9,7 +9,7 @@ from __future__ import annotations
 from itertools import chain
 from time import monotonic
 
-from canopsis.core.notifications import receiver
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call import contact, rota
 from canopsis.core.reports.activity import SAME_INTERRUPTION, sum_events, sum_on_call, sum_pages
 from canopsis.core.reports.report_settings import ReportSettings

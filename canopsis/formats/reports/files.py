@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 import msgspec
 
-from canopsis.core.notifications.message import Attachment
+from canopsis.base.translations import translate
+from canopsis.core.notifications.messages.message import Attachment
 from canopsis.core.reports.report import PeriodReport, Workload
 from canopsis.core.reports.report_schedule import Format
 from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.tables import document_of
 from canopsis.formats.reports import spreadsheet
-from canopsis.translations import translate
 
 
 def export(report: PeriodReport, people: Sequence[Workload] | None, kind: Format, language: str) -> Attachment:

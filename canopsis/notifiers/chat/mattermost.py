@@ -7,7 +7,7 @@ from functools import partial
 from typing import Annotated, Any
 from urllib.parse import quote
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.buttons import ACKNOWLEDGE, buttons_of, fit_links, post_with_fallback
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request

@@ -6,8 +6,8 @@ from functools import partial
 from html import escape
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.message_content import MessageContent
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message_content import MessageContent
 from canopsis.notifiers.buttons import ACKNOWLEDGE, Button, buttons_of, post_with_fallback
 from canopsis.notifiers.http_call import HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret_url, setting

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Annotated, Any
 
 from canopsis.core import slack
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, check_addresses
 from canopsis.core.slack import SlackSettings
 from canopsis.errors import InputError

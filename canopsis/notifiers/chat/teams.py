@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.wording import counted
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.wording import counted
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.buttons import buttons_of, post_with_fallback
 from canopsis.notifiers.http_call import HttpSettings, check_url, request

@@ -7,7 +7,7 @@ from dataclasses import replace
 from html import escape
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import InputError
 from canopsis.notifiers.buttons import SOURCE, buttons_of, fit_links, post_with_fallback
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request

@@ -8,7 +8,7 @@ from typing import Literal
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.status import WEIGHTS
 from canopsis.notifiers.notifier import Receipt
 

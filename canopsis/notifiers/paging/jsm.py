@@ -11,8 +11,8 @@ from urllib.parse import quote
 
 import msgspec
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.wording import name_of
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.wording import name_of
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting

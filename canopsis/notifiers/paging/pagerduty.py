@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import InputError
 from canopsis.notifiers.http_call import HttpSettings, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Annotated, Any
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import InputError
 from canopsis.notifiers.buttons import ACKNOWLEDGE, RUNBOOK, buttons_of, post_with_fallback
 from canopsis.notifiers.http_call import HttpSettings, basic, check_token, check_url, request

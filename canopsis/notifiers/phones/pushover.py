@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 from canopsis.core.alarms.muting import ENTER
 from canopsis.core.notifications.happenings import REPEATED
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting

@@ -10,9 +10,9 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import msgspec
 
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.message_subjects import summarize_output
-from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message_subjects import summarize_output
+from canopsis.core.notifications.recipients.receiver import NO_PHONE_NUMBER
 from canopsis.core.on_call.contact import normalize_phone_number
 from canopsis.core.rules.template import Template
 from canopsis.errors import DeliveryError, InputError, RuleFailure, bounded

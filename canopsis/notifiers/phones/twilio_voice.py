@@ -13,8 +13,8 @@ import msgspec
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients.receiver import NO_PHONE_NUMBER
 from canopsis.core.on_call.contact import PHONE_NUMBER, PHONE_NUMBER_HINT, normalize_phone_number
 from canopsis.core.text import Language
 from canopsis.errors import DeliveryError, InputError

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from xml.etree.ElementTree import Element, SubElement, tostring
 
-from canopsis.translations import translate
+from canopsis.base.translations import translate
 
 ACK_KEY = "1"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol, runtime_checkable
 
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import Receipt, TicketReceipt
 from canopsis.notifiers.paging.actions import is_page, state_of

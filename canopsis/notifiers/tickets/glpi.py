@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, TicketReceipt, secret, setting

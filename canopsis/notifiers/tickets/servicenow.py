@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 
 import msgspec
 
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_token, check_url, request
 from canopsis.notifiers.notifier import MASK, Notifier, TicketReceipt, secret, setting

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Annotated, Literal
 
 from canopsis.core.mappers.jsonpath import Path
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpResponse, check_url, request
 from canopsis.notifiers.notifier import Notifier, TicketReceipt, setting

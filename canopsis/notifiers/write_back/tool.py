@@ -12,7 +12,7 @@ from typing import Annotated, Any, Protocol
 
 import msgspec
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.write_back import (
     NOTIFIER_PREFIX,
     OWN_MARKER,

@@ -11,8 +11,8 @@ import time
 from collections.abc import Sequence
 from contextlib import closing
 
+from canopsis.base.ids import new_id
 from canopsis.errors import StoreError, TransportError
-from canopsis.ids import new_id
 from canopsis.ops.wait import until
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.settings import ChainSettings

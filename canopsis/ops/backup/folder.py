@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO
 
-from canopsis.atomic_files import sync_folder
+from canopsis.base.atomic_files import sync_folder
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
 from canopsis.ops.backup.archive import Archive, Writer

@@ -15,9 +15,9 @@ from pathlib import Path
 import msgspec
 
 from canopsis import __version__
+from canopsis.base.ids import new_id
 from canopsis.engines.registry import registry
 from canopsis.errors import CanopsisError, ConfigError, SiteError
-from canopsis.ids import new_id
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files, storage
 from canopsis.ops.backup.archive import Archive, Writer

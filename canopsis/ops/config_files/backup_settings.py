@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Annotated
 
-from canopsis.settings import CaFile, setting
+from canopsis.base.settings import CaFile, setting
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from canopsis.pidfd import pidfd_open, pidfd_send_signal
+from canopsis.base.pidfd import pidfd_open, pidfd_send_signal
 
 PROC = Path("/proc")
 

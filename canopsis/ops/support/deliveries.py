@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterator
 
 from canopsis.core.health import Problem
-from canopsis.core.notifications import mail_server, rule
+from canopsis.core.notifications import rule
+from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.rules.rule import parse
 from canopsis.errors import ConfigError, DeliveryError, InvalidRule, StoreError
 from canopsis.notifiers import mail

@@ -19,7 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from canopsis.atomic_files import write_atomically
+from canopsis.base.atomic_files import write_atomically
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker
 from canopsis.ops.prefix import Prefix

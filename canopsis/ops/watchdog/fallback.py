@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from canopsis.core import slack
-from canopsis.core.notifications import directory, mail_server, notification_settings, receiver
-from canopsis.core.notifications.directory import Audience, Directory
-from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications import notification_settings
+from canopsis.core.notifications.messages.message import FiledTicket, Message
 from canopsis.core.notifications.notification_settings import DEFAULT, NO_SETTINGS, NotificationSettings
+from canopsis.core.notifications.recipients import directory, mail_server, receiver
+from canopsis.core.notifications.recipients.directory import Audience, Directory
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.addresses import address_of
 from canopsis.errors import CanopsisError, DeliveryError, bounded

@@ -12,8 +12,8 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from canopsis.atomic_files import write_atomically
-from canopsis.core.notifications.wording import format_time
+from canopsis.base.atomic_files import write_atomically
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.watchdog.outages import Outage
 from canopsis.core.watchdog.restarts import RestartPolicy
 from canopsis.errors import SiteError

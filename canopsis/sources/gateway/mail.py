@@ -12,8 +12,8 @@ from email.utils import mktime_tz, parsedate_tz
 from hashlib import blake2b
 from html import unescape
 
+from canopsis.base.ids import derived_id
 from canopsis.errors import UndecodableError
-from canopsis.ids import derived_id
 from canopsis.sources.gateway import Message
 from canopsis.sources.gateway.charsets import decode_labelled, decode_text
 

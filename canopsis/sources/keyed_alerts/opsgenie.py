@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications.message_content import is_web_url
+from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.sources.keyed_alerts import name_from, tags_from
 from canopsis.sources.webhook import Raw
 

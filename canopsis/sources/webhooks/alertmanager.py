@@ -12,7 +12,7 @@ from typing import Any
 from canopsis.core.alarms.labels import SENT_LABELS, fingerprint_of, without_replica
 from canopsis.core.events.fields import MAX_TAGS
 from canopsis.core.events.timestamps import parse_iso_timestamp
-from canopsis.core.notifications.message_content import RUNBOOK_INFO, is_web_url
+from canopsis.core.notifications.messages.message_content import RUNBOOK_INFO, is_web_url
 from canopsis.sources.alert_labels import Labels, component_of, resource_of, target_names
 from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of, without_empty
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from canopsis.core.events.timestamps import parse_iso_timestamp
-from canopsis.core.notifications.message_content import is_web_url
+from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.errors import InputError
 from canopsis.sources.webhook import Raw, Source, WebhookRequest, object_of, without_empty
 

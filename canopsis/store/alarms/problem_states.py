@@ -7,8 +7,8 @@ from collections import defaultdict
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.notice import Notice
-from canopsis.core.notifications.problem_state import ALARM_FIELDS, derive_problem_state
+from canopsis.core.notifications.paging.notice import Notice
+from canopsis.core.notifications.why.problem_state import ALARM_FIELDS, derive_problem_state
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.notifications import notices

@@ -8,7 +8,7 @@ from typing import Annotated
 import msgspec
 from msgspec import structs
 
-from canopsis.core.notifications.wording import name_of, title_of
+from canopsis.core.notifications.messages.wording import name_of, title_of
 from canopsis.core.parameters import integer
 from canopsis.core.status import STATES, WEIGHTS
 from canopsis.store import alarms

@@ -13,7 +13,7 @@ from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
 from canopsis.core.matching.search import any_of, like, name_pattern
-from canopsis.core.notifications.state_names import STATE_NAMES
+from canopsis.core.notifications.why.state_names import STATE_NAMES
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
 from canopsis.errors import InputError
 from canopsis.store.alarms import folding

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from pymongo import ASCENDING
 
-from canopsis.ids import derived_id
+from canopsis.base.ids import derived_id
 from canopsis.store import alarms, rules
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo import pages

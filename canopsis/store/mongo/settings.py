@@ -5,7 +5,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from canopsis.settings import CaFile, Password, Tls, setting, time_limit
+from canopsis.base.settings import CaFile, Password, Tls, setting, time_limit
 
 DAY = 86400
 LEASE_TIME = 10.0

@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 import msgspec
 from pymongo import ASCENDING, IndexModel, ReturnDocument, UpdateOne
 
-from canopsis.core.notifications.ack_links import AckLink, LinkUse
+from canopsis.core.notifications.messages.ack_links import AckLink, LinkUse
 from canopsis.store.mongo.client import Store, store_errors
 
 COLLECTION = "ack_links"

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.store import change_feed
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import Attempt

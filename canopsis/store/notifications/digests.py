@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 from pymongo import UpdateOne
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document

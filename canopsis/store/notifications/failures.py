@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core.health import FailingDestination
-from canopsis.core.notifications.receiver import split_destination
+from canopsis.core.notifications.recipients.receiver import split_destination
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.reports.report_schedule import OUTBOX_PREFIX
 from canopsis.store import rules

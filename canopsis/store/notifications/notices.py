@@ -11,8 +11,8 @@ from datetime import UTC, datetime
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from canopsis.core.notifications import legacy_notices
-from canopsis.core.notifications.notice import Notice, Phase, Problem
+from canopsis.core.notifications.paging import legacy_notices
+from canopsis.core.notifications.paging.notice import Notice, Phase, Problem
 from canopsis.core.structs import prepare
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors

@@ -19,8 +19,8 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
 from canopsis.core.alarms.alerts import read_alerts
-from canopsis.core.notifications.message import Attachment, DigestItem
-from canopsis.core.notifications.outgoing import change_id, notification_id
+from canopsis.core.notifications.messages.message import Attachment, DigestItem
+from canopsis.core.notifications.paging.outgoing import change_id, notification_id
 from canopsis.core.parameters import choice, moment, text
 from canopsis.core.structs import prepare
 from canopsis.store.entities import members

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from canopsis.core.notifications.notice import DeliveryResult
+from canopsis.core.notifications.paging.notice import DeliveryResult
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Update
 from canopsis.store.notifications import COLLECTION, UNREPORTED

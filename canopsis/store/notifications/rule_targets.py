@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from canopsis.core.notifications import receiver, rule
+from canopsis.core.notifications import rule
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.rule_targets import RuleTargets, classify_rules
 from canopsis.store import rules
 from canopsis.store.live_rules import parse_usable

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.paging.outgoing import notification_id
 from canopsis.core.notifications.shift_notices import OUTBOX_PREFIX, KnownPrimary, KnownShifts, ShiftNotice
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Insert, Upsert

@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.core.notifications.message import FiledTicket
+from canopsis.core.notifications.messages.message import FiledTicket
 from canopsis.core.structs import prepare
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors

@@ -9,9 +9,9 @@ import msgspec
 from pymongo import ASCENDING
 
 from canopsis.core.facts import BUSINESS_SERVICES, INFOS, UNKNOWN
-from canopsis.core.notifications.context import split_context
 from canopsis.core.notifications.happenings import TEST
-from canopsis.core.notifications.message_status import needs_attention
+from canopsis.core.notifications.messages.context import split_context
+from canopsis.core.notifications.messages.message_status import needs_attention
 from canopsis.core.reports.activity import Page
 from canopsis.core.schedules.schedule import Period
 from canopsis.store import entities, notifications

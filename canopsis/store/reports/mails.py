@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import structs
 
-from canopsis.core.notifications.message import Attachment
+from canopsis.core.notifications.messages.message import Attachment
 from canopsis.core.reports.report_schedule import OUTBOX_PREFIX
 from canopsis.store import notifications
 from canopsis.store.mongo.operations import Insert

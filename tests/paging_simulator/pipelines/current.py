@@ -9,13 +9,13 @@ import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.directory import Directory
-from canopsis.core.notifications.manual_pages import find_next_step
-from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
-from canopsis.core.notifications.outgoing import OutgoingMessage
-from canopsis.core.notifications.rounds import RoundResult, run_round
-from canopsis.core.notifications.routing import is_relevant, route_change
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.manual_pages import find_next_step
+from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage
+from canopsis.core.notifications.paging.rounds import RoundResult, run_round
+from canopsis.core.notifications.paging.routing import is_relevant, route_change
+from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.rule import DEFAULT_RULE, KIND
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.why.forecast import Scenario, forecast

@@ -18,9 +18,9 @@ from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.settings import WebSettings
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.ack_links import LIFETIME
-from canopsis.core.notifications.context import MessageContext
-from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.messages.ack_links import LIFETIME
+from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.core.notifications.notification_settings import NO_SETTINGS, NotificationSettings
 from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.engines.notification_sender.links import LinkBuilder

@@ -6,8 +6,8 @@ import hashlib
 
 import pytest
 
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.notice import new_notice
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.notice import new_notice
 from canopsis.core.rules.notification import BY_HAND
 from canopsis.store import change_feed
 from canopsis.store.access import users

@@ -20,7 +20,7 @@ import pytest
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.engines.notification_sender.delivery import CLAIM_SECONDS
 from canopsis.store import alarms, change_feed, notifications, rules
 from canopsis.store.mongo.client import Store

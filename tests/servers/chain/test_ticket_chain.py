@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.engines.chain import default_chain
 from canopsis.store import change_feed, rules
 from canopsis.store.notifications import tickets

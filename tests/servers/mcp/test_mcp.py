@@ -19,8 +19,8 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
+from canopsis.base.ids import new_id
 from canopsis.core.decoding.normalise import decode
-from canopsis.ids import new_id
 from tests.servers.store.paging_site import PagingSite, at
 from tests.support.clocked import Clocked
 from tests.support.mcp_client import Assistant

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.core.watchdog.findings import SITE
 from canopsis.core.watchdog.messages import outage_message
 from canopsis.core.watchdog.outages import Outage

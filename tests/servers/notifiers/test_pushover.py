@@ -9,7 +9,7 @@ from urllib.parse import parse_qsl
 
 import pytest
 
-from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import notifier_of
 from tests.support.messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send, shift_notice

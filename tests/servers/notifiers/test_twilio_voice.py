@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.phones import twilio_voice
 from tests.support.messages import DIGEST, END, LONG, MARKED, PROBLEM, TEST, failure, message, send

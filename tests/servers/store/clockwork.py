@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+from canopsis.base.ids import new_id
 from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import id_of
-from canopsis.core.notifications import directory
+from canopsis.core.notifications.recipients import directory
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.notification import KIND
 from canopsis.core.rules.rule import parse
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.registry import registry
-from canopsis.ids import new_id
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.failed_items import FailedItems

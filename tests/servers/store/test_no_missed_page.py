@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from canopsis.core.notifications import rounds
+from canopsis.core.notifications.paging import rounds
 from canopsis.runtime import failed_items
 from canopsis.store import alarms, change_feed, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at

@@ -6,7 +6,7 @@ import pytest
 
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.core.entities.entity import id_of
-from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.engines import safety_check as engine
 from canopsis.runtime.context import StoreContext
 from canopsis.store import change_feed, notifications, safety_check

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from canopsis.core.notifications.ack_links import parse_link_id
+from canopsis.core.notifications.messages.ack_links import parse_link_id
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
 from canopsis.engines.notification_sender import delivery, outbox, subscribers, threads
 from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender

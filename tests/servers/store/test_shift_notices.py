@@ -4,11 +4,11 @@ import msgspec
 import pytest
 from aiosmtpd.controller import Controller
 
-from canopsis.core.notifications import directory
+from canopsis.core.notifications.recipients import directory
 from canopsis.engines.notification_sender.engine import NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.on_call.shift_notices import ShiftNotices
 from canopsis.engines.reports.engine import ReportEngine
-from canopsis.engines.reports.shift_notices import ShiftNotices
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Effects
 from canopsis.runtime.failed_items import FailedItems

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from canopsis.core.decoding.normalise import decode
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
 from canopsis.engines.notification_sender import dispatcher
 from canopsis.engines.notification_sender.engine import NotificationSender

@@ -3,7 +3,7 @@ import time
 import msgspec
 import pytest
 
-from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.messages.message import Message
 from canopsis.notifiers.notifier import notifier_of
 from canopsis.store import notifications
 from tests.servers.store.clockwork import Clockwork

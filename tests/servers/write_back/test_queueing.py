@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from canopsis.core.notifications.context import NO_CONTEXT
-from canopsis.core.notifications.message_status import needs_attention
+from canopsis.core.notifications.messages.context import NO_CONTEXT
+from canopsis.core.notifications.messages.message_status import needs_attention
 
 WINDOW = "maintenance-window"
 

@@ -3,8 +3,8 @@
 import pytest
 
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
-from canopsis.core.notifications.mail_server import MailServer
 from canopsis.core.notifications.notification_settings import NotificationSettings
+from canopsis.core.notifications.recipients.mail_server import MailServer
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.team import Team
 from canopsis.core.reports.report_schedule import ReportSchedule

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.on_call.channels import Channel
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.slack import SlackSettings, slack_address

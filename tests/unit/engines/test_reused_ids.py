@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from canopsis.ids import new_id
+from canopsis.base.ids import new_id
 from tests.unit.engines.engines_fakes import NOW, event
 from tests.unit.engines.memory_chain import MemoryChain
 

@@ -181,7 +181,9 @@ def public_modules() -> dict[str, list[str]]:
 
 def describe_python(checkout: Path) -> Interface:
     """Describe the public modules, under each name that they have had."""
-    supports_extensions = (checkout / "canopsis/extensions.py").exists()
+    supports_extensions = any(
+        (checkout / folder / "extensions.py").exists() for folder in ("canopsis", "canopsis/base")
+    )
     if not supports_extensions:
         return {}
     moves = _load_file(REPOSITORY / "canopsis/compat/moved_modules.py").MOVED

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis import log_format
+from canopsis.base import log_format
 from canopsis.core.decoding.envelope import Decision, Envelope, decode_batch
 from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import partition_of

@@ -13,9 +13,9 @@ import pytest
 
 import canopsis
 from canopsis.api.http.arguments import parameters_of
-from canopsis.core.notifications.problem_state import STATE_REASONS
 from canopsis.core.notifications.verdicts import REASONS, STAGES
 from canopsis.core.notifications.why.findings import NO_DECISION_REASONS
+from canopsis.core.notifications.why.problem_state import STATE_REASONS
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.entities import EntityQuery
 from canopsis.store.history.events import EventQuery

@@ -15,13 +15,13 @@ from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications import holds
-from canopsis.core.notifications.alert_matching import match_alert
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.context import MessageContext
-from canopsis.core.notifications.directory import Directory, owners_of
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED
-from canopsis.core.notifications.outgoing import OutgoingMessage
+from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.paging import holds
+from canopsis.core.notifications.paging.alert_matching import match_alert
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage
+from canopsis.core.notifications.recipients.directory import Directory, owners_of
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.verdicts import Stage, Verdict
 from canopsis.core.notifications.why.findings import Finding, verdict_at

@@ -9,8 +9,8 @@ from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.notifications.problem_state import AlertState, ProblemState
 from canopsis.core.notifications.why.findings import Finding
+from canopsis.core.notifications.why.problem_state import AlertState, ProblemState
 
 
 class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):

@@ -9,11 +9,11 @@ from math import inf
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
-from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.happenings import REPEATED
-from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
-from canopsis.core.notifications.rounds import RoundResult, run_round
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
+from canopsis.core.notifications.paging.rounds import RoundResult, run_round
+from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule
 from canopsis.core.notifications.why.findings import Finding, finding
 

@@ -10,8 +10,8 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.holds import explain_silence
-from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice
+from canopsis.core.notifications.paging.holds import explain_silence
+from canopsis.core.notifications.paging.notice import PRIVATE_RECEIVER, Notice
 from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.notifications.verdicts import NAMES_NOBODY
 from canopsis.core.notifications.why.explanation import Delivery, EventTrail

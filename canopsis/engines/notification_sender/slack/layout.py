@@ -8,8 +8,8 @@ from typing import Any
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.message_status import count_active_followers, worst_state
-from canopsis.core.notifications.wording import counted, format_time, title_of
+from canopsis.core.notifications.messages.message_status import count_active_followers, worst_state
+from canopsis.core.notifications.messages.wording import counted, format_time, title_of
 from canopsis.core.slack import SNOOZE_LABELS, ButtonTarget
 from canopsis.core.status import STATES
 from canopsis.notifiers.chat.slack import Block

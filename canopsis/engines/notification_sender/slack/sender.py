@@ -10,11 +10,11 @@ from msgspec import structs
 
 from canopsis.core import slack
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.ack_links import LIFETIME, AckLink, derive_link_id
-from canopsis.core.notifications.digest_summary import find_acknowledgeable
-from canopsis.core.notifications.directory import Directory, owners_of
-from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.message_alerts import rank_alerts
+from canopsis.core.notifications.messages.ack_links import LIFETIME, AckLink, derive_link_id
+from canopsis.core.notifications.messages.digest_summary import find_acknowledgeable
+from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message_alerts import rank_alerts
+from canopsis.core.notifications.recipients.directory import Directory, owners_of
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.on_call.contact import Contact

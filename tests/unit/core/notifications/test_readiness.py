@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.readiness import ReadinessCheck
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.recipients.directory import Directory
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.on_call.absences import Absence
 from canopsis.core.on_call.channels import Channel

@@ -4,9 +4,9 @@ import pytest
 
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.routing import route_change
+from canopsis.core.notifications.paging.routing import route_change
 from canopsis.core.notifications.rule import NotificationRule
-from tests.unit.core.notifications.test_pipeline import ANN, MONDAY, SOURCE, Desk
+from tests.unit.core.notifications.paging.test_pipeline import ANN, MONDAY, SOURCE, Desk
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota

@@ -4,7 +4,7 @@ from datetime import datetime
 
 import pytest
 
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages, time_of_day

@@ -1,0 +1,1 @@
+"""Composes the subject, the text and the links of a message."""

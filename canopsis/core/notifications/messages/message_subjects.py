@@ -1,0 +1,135 @@
+"""The default subject of a message, such as ``CRITICAL db01 disk: 97% full``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from canopsis.core.alarms.muting import ENTER, OPENED
+from canopsis.core.notifications.happenings import ESCALATED, REPEATED, RESOLVED, TEST
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
+from canopsis.core.notifications.messages.message_alerts import reports_only_ended, summarize_counts
+from canopsis.core.notifications.messages.message_reasons import find_actions, is_flapping
+from canopsis.core.notifications.messages.message_status import count_active_followers, message_status
+from canopsis.core.notifications.messages.wording import counted, format_duration, join_names, one_line, title_of
+from canopsis.core.status import STATES
+
+MAX_SUBJECT_OUTPUT = 120
+
+_SERVICE_STATES = ("is up", "is degraded", "is down", "is in an unknown state")
+
+_RESUMPTION_NOTES = {
+    "ok": "back",
+    "unmatched": "back",
+    "acknowledged": "acknowledgement ended",
+    "snoozed": "snooze ended",
+    "cancelled": "cancellation ended",
+    "maintenance": "maintenance ended",
+}
+
+
+def default_subject(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:
+    """Return the subject for a rule that has no template of its own."""
+    if TEST in happened:
+        return f"Test: {summarize_output(alert)}"
+
+    if context.past is not None:
+        return _past_subject(alert, context.past)
+
+    status = message_status(alert, happened)
+    if status == "resolved":
+        return _resolved_subject(alert)
+    if status == "closed":
+        return f"Closed while {STATES[alert['state']].upper()}: {title_of(alert)}"
+
+    subject = f"{status.upper()} {_describe_problem(alert, happened, context)}"
+    is_update = context.occasion == "update" and OPENED not in happened and context.request is None
+    if is_update and (actions := find_actions(alert, happened, context)):
+        return f"{actions[-1].summary}: {subject}"
+    if is_update and ENTER in happened:
+        return f"In maintenance: {subject}"
+    return subject
+
+
+def summarize_output(alert: Mapping[str, Any]) -> str:
+    """Return the first line of the check's output, short enough for a subject."""
+    first_line = (alert.get("output") or "").strip().partition("\n")[0]
+    return one_line(first_line, MAX_SUBJECT_OUTPUT)
+
+
+def _past_subject(alert: Mapping[str, Any], past: PastProblem) -> str:
+    # A cause that never matched the rule has no problem of its own to describe.
+    what = f"{STATES[past.state].upper()} for {format_duration(past.seconds)}" if past.state else "a problem"
+    group = alert.get("followers")
+    related = f" ({counted(group['alarms'], 'related alarm')})" if group else ""
+    return f"Was {what}: {title_of(alert)}{related}"
+
+
+def _resolved_subject(alert: Mapping[str, Any]) -> str:
+    subject = f"Resolved: {title_of(alert)}"
+    group = alert.get("followers")
+    if not group or not group["alarms"]:
+        return subject
+    if group["alarms"] == 1:
+        return f"{subject}. Its related alarm has cleared."
+    return f"{subject}. All {group['alarms']} related alarms have cleared."
+
+
+def _describe_problem(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:
+    title, group = title_of(alert), alert.get("followers")
+    note = ", ".join(filter(None, (_choose_note(alert, happened, context), summarize_counts(alert, context))))
+    suffix = f" ({note})" if note else ""
+    output = summarize_output({"output": context.ended_alerts[0]} if reports_only_ended(context) else alert)
+    headline = title
+    service = alert.get("business_service")
+    if service and not service.get("is_budget"):
+        headline = f"{title} {_SERVICE_STATES[alert['state']]}"
+        output = one_line(join_names([each["name"] for each in service.get("causes", ())]), MAX_SUBJECT_OUTPUT)
+    affected = _describe_affected(group) if group else ""
+    problem = f"{headline}{suffix}{affected}: {output}" if output else f"{headline}{suffix}{affected}"
+    if not group:
+        return problem
+
+    active = count_active_followers(alert)
+    cause_has_ended = RESOLVED in happened or not alert["state"]
+    if active and cause_has_ended:
+        ending = "was closed" if alert["state"] else "recovered"
+        return f"{counted(active, 'related alarm')} still active after {title} {ending}{suffix}{affected}"
+    if context.occasion == "new_followers" and context.new_followers:
+        return f"{counted(context.new_followers, 'new alarm')} related to {title}{affected}"
+    if group["alarms"] == group.get("affected_count"):
+        return problem
+
+    related = counted(group["alarms"], "related alarm")
+    if group["hosts"]:
+        related += f" on {counted(group['hosts'], 'host')}"
+    is_down = STATES[alert["state"]] == "critical" and group["by"] in ("parent", "host")
+    return f"{title} is down{suffix}{affected}: {related}" if is_down else f"{problem} ({related})"
+
+
+def _describe_affected(group: Mapping[str, Any]) -> str:
+    count = group.get("affected_count", 0)
+    if not count:
+        return ""
+    names = one_line(join_names(group["affected"], total=count), MAX_SUBJECT_OUTPUT)
+    return f"; {names} {'is' if count == 1 else 'are'} affected"
+
+
+def _choose_note(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:
+    """Return a note for the subject, such as ``reminder`` or ``escalated``. A first message usually has none."""
+    if context.request is not None and context.occasion != "fallback":
+        author = context.get_name(context.request.author)
+        return f"{'escalated' if context.request.kind == 'escalate' else 'paged'} by {author}"
+    if context.occasion == "handover" and alert.get("ack"):
+        return "handover, acknowledged"
+    if context.occasion in ("handover", "fallback"):
+        return context.occasion
+    if context.occasion == "escalation" or ESCALATED in happened:
+        return "escalated"
+    if context.occasion == "resumed" or context.resumed_after:
+        return _RESUMPTION_NOTES.get(context.resumed_after, "still active")
+    if context.occasion == "reminder" or (REPEATED in happened and context.occasion != "new_alerts"):
+        return "reminder"
+    if is_flapping(alert, happened, context):
+        return "flapping"
+    return ""

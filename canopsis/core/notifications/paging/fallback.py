@@ -1,0 +1,93 @@
+"""Handles an escalation that reaches nobody: pages the fallback recipients, or marks the alarm "nobody notified".
+
+An escalation that names people or pagers must reach one of them. Any other, such as one for a chat room, needs no
+fallback while another rule of the alarm has reached a person or a pager.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from canopsis.core.alarms.alarm import UnnotifiedMark
+from canopsis.core.notifications.paging.escalation_and_handover import DELIVERY_TIMEOUT, Escalator, Reach
+from canopsis.core.notifications.paging.notice import Muting
+from canopsis.core.notifications.paging.situation import Situation
+from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
+
+MIN_DELIVERY_WAIT = 15.0
+"""Seconds that a page may take before the alarm is marked, once its problem has used up its time for retries."""
+
+
+def page_fallback(escalators: Sequence[Escalator], situation: Situation) -> None:
+    """Page the site's fallback recipients for each escalation that has nobody left to try."""
+    for escalator in escalators:
+        if escalator.reach is not Reach.NOBODY:
+            continue
+        if _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED, Reach.IN_FLIGHT)):
+            escalator.notify_fallback()
+
+
+def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> dict[str, UnnotifiedMark]:
+    """Return a "nobody notified" marker, by alarm id, for each alarm whose escalations have failed to reach anybody."""
+    marks: dict[str, UnnotifiedMark] = {}
+    now = situation.now
+    for escalator in escalators:
+        run = escalator.run
+        uncovered = _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED,))
+        if not uncovered:
+            escalator.notice.stop_waiting(run, now)
+            run.unnotified = False
+            continue
+
+        if run.unreached_since is None:
+            run.unreached_since = now
+        # The deadline spans all steps and handovers, so that several slow ones in a row cannot postpone the marker.
+        deadline = run.unreached_since + max(DELIVERY_TIMEOUT - escalator.notice.waited, MIN_DELIVERY_WAIT)
+        may_still_reach = not _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED, Reach.IN_FLIGHT))
+        run.unnotified = run.unnotified or not may_still_reach or now >= deadline
+        if not run.unnotified:
+            escalator.notice.wake_by(deadline)
+            continue
+
+        escalator.notice.has_marks = True
+        reason = escalator.obstacles[0].reason if escalator.obstacles else "delayed"
+        mark = UnnotifiedMark(
+            since=run.unreached_since, rule=escalator.notice.rule, reason=reason, via=situation.alarm.id
+        )
+        if not situation.alarm.state:
+            # A page by hand goes on for the followers of a cause that has recovered.
+            uncovered.discard(situation.alarm.id)
+        for alarm_id in uncovered:
+            marks.setdefault(alarm_id, mark)
+    return marks
+
+
+def _uncovered_alarms(
+    escalator: Escalator, escalators: Sequence[Escalator], situation: Situation, *, by: Sequence[Reach]
+) -> set[str]:
+    """Return the ids of the alarms in ``escalator`` that nobody was notified of, by it or by any other escalation.
+
+    ``by`` lists the delivery states that count as notified.
+    """
+    if escalator.reach in by:
+        return set()
+    unreported = {(problem.alarm_id, problem.alert_id) for problem in escalator.unreported_problems()}
+    if escalator.names_people or escalator.rule.rule.notifier in PAGER_NOTIFIERS:
+        return {alarm_id for alarm_id, _ in unreported}
+
+    for other in escalators:
+        # A chat room or a feed stands in only for a feed. A page by hand, which may have gone to anybody, never does.
+        can_stand_in = other.names_people or escalator.rule.rule.is_feed
+        if other.reach in by and can_stand_in and other.run.request is None:
+            # A rule that does not report a worse state has not reached anybody with it.
+            needs_present_state = escalator.rule.reports_worse or escalator.notice.began_at > other.notice.began_at
+            is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.rule.reports_worse
+            outdated = other.unreported_problems(since=escalator.notice.began_at) if is_outdated else ()
+            for problem in (problem for problem in other.problems if problem not in outdated):
+                unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}
+    alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over
+
+    # If another rule pages for this alarm through its cause, the escalation of the cause decides.
+    if any(each.problem is not None and each.problem.muting is Muting.NONE for each in situation.notices):
+        alarm_ids.discard(situation.alarm.id)
+    return alarm_ids

@@ -1,0 +1,173 @@
+"""Sends one after-the-fact message about a problem that should have paged, but cleared before anybody was reached.
+
+The pages that still wait in the outbox are withdrawn. They would wake somebody for a problem that is over.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.muting import OPENED
+from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
+from canopsis.core.notifications.paging.alert_problems import name_alerts
+from canopsis.core.notifications.paging.escalation_and_handover import DELIVERY_TIMEOUT
+from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Page, Phase, Recipient, TrackedAlert
+from canopsis.core.notifications.paging.problem_clock import ends_at
+from canopsis.core.notifications.paging.situation import Situation
+from canopsis.core.notifications.recipients.directory import Destination
+from canopsis.core.notifications.rule import CompiledRule
+
+
+def note_if_reported(notice: Notice, situation: Situation) -> None:
+    """Set ``notice.is_reported`` if a page about the alarm, or about its root cause, has been delivered."""
+    if notice.alerts and situation.cause_notices:
+        _note_alerts_covered_by_cause(notice, situation)
+    if notice.since is None or notice.is_reported:
+        return
+    joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
+    about_alarm = any(page.at >= notice.began_at for page in _delivered_pages(situation.notices))
+    cause_notices = situation.cause_notices if situation.cause is not None or notice.under else ()
+    about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))
+    # A page about the cause does not cover a follower that had recovered without needing one.
+    notice.is_reported = about_alarm or (about_cause and (notice.is_failing or notice.was_due))
+
+
+def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
+    for of_cause in (other for other in situation.cause_notices if other.rule == notice.rule):
+        pages = {recipient.name: recipient.delivered for recipient in of_cause.recipients if recipient.delivered}
+        for tracked in (tracked for tracked in notice.alerts if tracked.was_due and not tracked.is_reported):
+            owners, joined_at = set(situation.owners_of_alert(tracked)), max(tracked.joined_at, notice.regrouped)
+            audience = (name for run in of_cause.runs if owners.issuperset(run.owners or ()) for name in run.audience)
+            if paged := [name for name in audience if name in pages and pages[name].covers_joining(joined_at)]:
+                tracked.is_reported, tracked.paged = True, tuple(dict.fromkeys((*tracked.paged, *paged)))
+
+
+def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
+    return (each.delivered for notice in notices for each in notice.recipients if each.name and each.delivered)
+
+
+def past_problem_of(notice: Notice) -> PastProblem:
+    seconds = (notice.break_at or 0.0) - (notice.since or 0.0)
+    return PastProblem(notice.worst_state, max(notice.delayed_seconds, seconds))
+
+
+def begin_report(notice: Notice, situation: Situation) -> None:
+    """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
+    if notice.is_failing:
+        notice.past = None
+    needs_report = notice.was_due and not notice.is_reported
+    if notice.is_failing or not (needs_report or (notice.past is None and _unreported_alerts(notice))):
+        return
+    if notice.phase is Phase.NOTIFYING:
+        return  # The pages for its followers name it. A report would replace them, and they would be sent again.
+    if situation.alarm.open and situation.now < ends_at(notice):
+        notice.wake_by(ends_at(notice))
+        return
+
+    notice.was_due = False
+    if not _is_reported_with_cause(notice, situation):
+        _begin(notice, past_problem_of(notice), situation)
+    else:
+        _finish_alerts(notice)
+
+
+def _unreported_alerts(notice: Notice) -> list[TrackedAlert]:
+    return [tracked for tracked in notice.alerts if tracked.needs_report]
+
+
+def _finish_alerts(notice: Notice) -> None:
+    for tracked in _unreported_alerts(notice):
+        tracked.was_due = False
+
+
+def _begin(notice: Notice, past: PastProblem, situation: Situation) -> None:
+    notice.past = past
+    for recipient in notice.recipients:
+        withdraw_pages(recipient, situation)
+
+
+def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
+    """Try to cover a cleared alarm by the message about its root cause, to avoid a flood. Return whether it is."""
+    cause = situation.cause
+    of_cause = next((each for each in situation.cause_notices if each.rule == notice.rule), None)
+    if cause is None or of_cause is None:
+        return False
+    # The report must also go to the follower's own team.
+    new_owners = [owner for owner in situation.find_owners(notice.alerts) if owner not in of_cause.owners]
+    of_cause.owners += new_owners
+    if of_cause.was_due and not of_cause.is_reported:
+        return True
+
+    joined_at = situation.joined_at(notice)
+    pages = (each.page for each in of_cause.recipients if each.page is not None)
+    was_reported = not new_owners and any(page.is_past and page.covers_joining(joined_at) for page in pages)
+    if of_cause.past is not None or was_reported:
+        return True
+    if _is_failing(cause):
+        return False
+    _begin(of_cause, past_problem_of(notice), situation)
+    of_cause.phase = Phase.WAITING
+    return True
+
+
+def _is_failing(alarm: Alarm) -> bool:
+    return alarm.open and bool(alarm.state)
+
+
+def withdraw_pages(recipient: Recipient, situation: Situation) -> None:
+    """Withdraw a destination's last page unless it was delivered, and the messages that wait with it."""
+    page = recipient.page
+    if page is not None and page.result is DeliveryResult.PENDING and not page.is_past:
+        situation.withdrawn.update(recipient.outbox_ids(page.notification_id, *recipient.unconfirmed))
+    recipient.unconfirmed, recipient.is_current = (), False
+
+
+def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) -> None:
+    """Send the report of a past problem to each step in turn, and then to the fallback, until it reaches somebody."""
+    if notice.past is None or notice.phase is Phase.NOTIFYING:
+        return
+    # A cause that the rule never matched is reported only to the teams of its followers.
+    owners = notice.owners if notice.since is None else [*situation.find_owners(notice.alerts), *notice.owners]
+    if notice.is_reported and (unreported := _unreported_alerts(notice)):
+        owners = list(situation.find_owners(unreported))
+    for addresses in (*(step.to for step in rule.steps), situation.directory.fallback):
+        audience = situation.directory.audience(addresses, owners, situation.now)
+        pages = {
+            name: send_report(notice, each, notice.past, situation) for name, each in audience.destinations.items()
+        }
+        counting = [pages[name] for name in audience.counting]
+        if any(page.result is DeliveryResult.DELIVERED for page in counting):
+            break
+        deadline = max(
+            (page.at + DELIVERY_TIMEOUT for page in counting if page.result is DeliveryResult.PENDING), default=0
+        )
+        if situation.now < deadline:
+            notice.wake_by(deadline)
+            return
+    notice.past = None
+    _finish_alerts(notice)
+
+
+def cancel_report(notice: Notice) -> list[str]:
+    """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait."""
+    notice.past = None
+    reports = (each.undelivered() for each in notice.recipients if each.page is not None and each.page.is_past)
+    return [name for results in reports for name, result in results.items() if result is DeliveryResult.PENDING]
+
+
+def send_report(notice: Notice, destination: Destination, past: PastProblem, situation: Situation) -> Page:
+    """Return the report of a past problem to a destination. Queue it, unless one of the alarm's rules already has."""
+    reports = (each.page for each in situation.recipients_named(destination.name) if each.page and each.page.is_past)
+    page = next((each for each in reports if each.at >= (notice.break_at or 0.0)), None)
+    if page is None:
+        happened = (OPENED,) if situation.alarm.open else (OPENED, RESOLVED)
+        context = MessageContext(occasion="problem", past=past)
+        if notice.alerts:
+            context = name_alerts(context, situation, alert_ids=(), paged_at=0.0)
+        message = situation.queue(notice, destination, happened, context=context, is_page=True)
+        page = Page(notification_id=message.id, at=situation.now, severity=0, is_past=True)
+    recipient = notice.ensure_recipient(destination.name)
+    recipient.page, recipient.contact, recipient.via_rota = page, destination.contact, destination.via_rota
+    return page

@@ -1,0 +1,500 @@
+"""Runs one pass (round) of the notification pipeline over the alarms with a change, due timer or delivery result."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.paging import holds, ladders, manual_pages, past_problems
+from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.fallback import find_unnotified, page_fallback
+from canopsis.core.notifications.paging.notice import (
+    RECOVERY_TIME,
+    DeliveryResult,
+    Notice,
+    Phase,
+    Problem,
+    alarm_id_of,
+    new_notice,
+    notice_id,
+)
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage
+from canopsis.core.notifications.paging.problem_clock import ends_at, track_queued_message
+from canopsis.core.notifications.paging.recurrence import continue_problem, resolution_waits
+from canopsis.core.notifications.paging.situation import Situation
+from canopsis.core.notifications.paging.state_machine import (
+    advance_notice,
+    close_notice,
+    keeps_own_escalation,
+    observe_alarm,
+    release_recipients,
+)
+from canopsis.core.notifications.paging.updates import Updater
+from canopsis.core.notifications.recipients.directory import Directory
+from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
+from canopsis.core.runbooks.hold import RepairHold
+
+REPAIR_POLL_INTERVAL = 4.0
+"""Seconds between checks of a repair that delays a page. A runner that has died cannot report that itself."""
+
+RepairFinder = Callable[[Collection[Alarm], float], Mapping[str, RepairHold]]
+"""Returns the holds that automatic repairs have on some alarms at a given time, by alarm id."""
+
+
+class Records(Protocol):
+    """The stored data that the notification pipeline reads. Return new objects on each call: the caller edits them."""
+
+    def alarms(self, alarm_ids: Collection[str]) -> Iterable[Alarm]:
+        """Return the open or resolved alarms with these ids. Unknown ids are ignored."""
+
+    def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
+        """Return the stored notification state (who was notified, what is due) of these alarms, for each rule."""
+
+    def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
+        """Return the alarms grouped under some root-cause alarms, as pairs of a given id and an alarm summary.
+
+        Each id in ``notice_ids`` identifies one root-cause alarm and one notification rule.
+        """
+
+    def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
+        """Return the ids of these entities' resolved alarms that were still failing at ``since`` or later."""
+
+    def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
+        """Return the delivery result of each message, by id. Messages batched into a digest share its result."""
+
+
+@dataclass(slots=True)
+class RoundResult:
+    """The output of one pass of the notification pipeline, for the caller to store.
+
+    Attributes:
+        alarms: The alarms that were read, by id.
+        notices: The changed ``Notice`` records, by id. Each is the notification state of one rule for one alarm.
+        new_notice_ids: The records that were not stored before.
+        cause_notice_ids: The records that must be stored before the others: those of alarms that have or had followers,
+            and those that continue the problem of an earlier alarm.
+        messages: The messages to queue, in order.
+        withdrawn: The ids of the queued messages that should not be sent any more.
+        marks: The current "nobody notified" markers, as ``{id of the escalating alarm: {id of the marked alarm: …}}``.
+    """
+
+    alarms: dict[str, Alarm] = field(default_factory=dict)
+    notices: dict[str, Notice] = field(default_factory=dict)
+    new_notice_ids: set[str] = field(default_factory=set)
+    cause_notice_ids: set[str] = field(default_factory=set)
+    messages: list[OutgoingMessage] = field(default_factory=list)
+    withdrawn: set[str] = field(default_factory=set)
+    marks: dict[str, dict[str, UnnotifiedMark]] = field(default_factory=dict)
+
+
+def run_round(
+    records: Records,
+    *,
+    rules: Mapping[str, ActiveRule],
+    directory: Directory,
+    changes: Sequence[AlarmChange] = (),
+    woken: Collection[str] = (),
+    now: float,
+    grouped_until: float | None = None,
+    joining: Collection[str] = (),
+    find_repairs: RepairFinder | None = None,
+    ungroups_orphans: bool = False,
+    has_backlog: Callable[[], bool] = lambda: False,
+) -> RoundResult:
+    """Run the notification pipeline once, for the changed alarms and those ``woken`` by a timer or a delivery result.
+
+    ``grouped_until`` is the time of the oldest change that the stored groups do not reflect yet, if there is one.
+    ``joining`` has the ids of the alarms whose cause is known, but is not stored yet because of a worker's backlog.
+    Without ``find_repairs``, as in a forecast, the known repairs hold their pages for as long as they may.
+    With ``ungroups_orphans``, an alarm whose cause is not in ``records`` pages for itself. A forecast may omit causes.
+    """
+    one_round = _Round(
+        records,
+        rules=rules,
+        directory=directory,
+        now=now,
+        grouped_until=grouped_until,
+        joining=joining,
+        has_backlog=has_backlog,
+    )
+    return one_round.run(changes, woken, find_repairs, ungroups_orphans=ungroups_orphans)
+
+
+def _is_cause_ruled_out(alarm: Alarm, cause: Alarm) -> bool:
+    """Whether the alarm's check was OK after ``cause`` began to fail, which shows that the two are unrelated."""
+    is_manual = alarm.cause is not None and alarm.cause.by == "hand"
+    return not is_manual and alarm.last_ok > (cause.failed_at or cause.updated)
+
+
+def _last_cause_ids(notices: Iterable[Notice]) -> set[str]:
+    return {each.last_cause_id for each in notices if each.last_cause_id}
+
+
+class _Round:
+    def __init__(
+        self,
+        records: Records,
+        *,
+        rules: Mapping[str, ActiveRule],
+        directory: Directory,
+        now: float,
+        grouped_until: float | None,
+        joining: Collection[str],
+        has_backlog: Callable[[], bool],
+    ) -> None:
+        self._records = records
+        self._rules = rules
+        self._directory = directory.with_ladders
+        self._now = now
+        self._grouped_until = grouped_until
+        self._joining = joining
+        self._has_backlog = has_backlog
+        self._result = RoundResult()
+        self._repairs: Mapping[str, RepairHold] | None = None
+        self._changes: dict[str, list[AlarmChange]] = {}
+        self._notices: dict[str, dict[str, Notice]] = {}
+        """The notices of this round, by alarm id and then by rule id."""
+        self._stored: dict[str, Notice] = {}
+        """Copies of the notices as they were read, by id."""
+        self._followers: dict[str, dict[str, Problem]] = {}
+        """The problems of grouped alarms, by the id of the cause's notice and then by alarm id."""
+        self._messages: dict[str, list[OutgoingMessage]] = {}
+        """The messages of this round, by alarm id."""
+        self._resolved: dict[str, list[Alarm]] = {}
+        """The resolved alarms of this round, by entity id."""
+        self._openings: dict[str, list[AlarmChange]] = {}
+        """The changes of this round that opened an alarm, by entity id."""
+
+    def run(
+        self,
+        changes: Sequence[AlarmChange],
+        woken: Collection[str],
+        find_repairs: RepairFinder | None,
+        *,
+        ungroups_orphans: bool,
+    ) -> RoundResult:
+        for change in changes:
+            self._changes.setdefault(change.alarm_id, []).append(change)
+            if change.opened_on:
+                self._openings.setdefault(change.opened_on, []).append(change)
+        self._load_notices({*self._changes, *woken, *self._earlier_alarm_ids()})
+        for change in changes:
+            self._create_notices(change)
+
+        alarm_ids = {alarm_id for alarm_id, notices in self._notices.items() if notices}
+        self._load_groups(alarm_ids)
+        for alarm in self._result.alarms.values():
+            if not alarm.open:
+                self._resolved.setdefault(alarm.entity_id, []).append(alarm)
+        # A new alarm can continue a problem although it matches no rule, for example as unknown.
+        successors = {change.alarm_id for entity_id in self._resolved for change in self._openings.get(entity_id, ())}
+        self._load_groups(successors - alarm_ids)
+        if ungroups_orphans:
+            self._ungroup_orphans()
+        self._load_followers()
+        self._apply_delivery_results()
+        if find_repairs is not None:
+            self._repairs = find_repairs(self._result.alarms.values(), self._now)
+
+        queue = deque(sorted(alarm_ids | successors, key=self._processing_order))
+        queued, visited = set(queue), set[str]()
+        while queue:
+            alarm_id = queue.popleft()
+            queued.remove(alarm_id)
+            # A cause that could not be read keeps its notices, in case it is repaired.
+            causes = {each for each in self._advance_alarm(alarm_id) if each in self._result.alarms}
+            # While groups are being rearranged, two alarms can briefly be each other's cause.
+            if alarm_id not in visited:
+                visited.add(alarm_id)
+                queue.extend(sorted(causes - queued))
+                queued |= causes
+
+        self._collect_changed_notices()
+        return self._result
+
+    # Reading
+
+    def _earlier_alarm_ids(self) -> Iterable[str]:
+        """Return the ids of recently resolved alarms whose entities have just opened a new alarm."""
+        if not self._openings:
+            return ()
+        first_opening = min(changes[0].at for changes in self._openings.values())
+        return self._records.recently_resolved(self._openings.keys(), first_opening - RECOVERY_TIME)
+
+    def _load_notices(self, alarm_ids: Collection[str]) -> None:
+        self._notices |= {alarm_id: {} for alarm_id in alarm_ids}
+        for notice in self._records.notices(alarm_ids):
+            self._notices[notice.alarm_id][notice.rule] = notice
+            self._stored[notice.id] = notice.copy()
+
+    def _create_notices(self, change: AlarmChange) -> None:
+        rule_ids = [*change.triggered, *change.queued]
+        if change.state != 0:
+            matching = (self._rules.get(rule_id) for rule_id in change.matching or ())
+            rule_ids += [rule.rule.id for rule in matching if rule is not None and rule.act.pages_any_match]
+        if change.to or change.request:
+            rule_ids.append(BY_HAND)
+        for rule_id in rule_ids:
+            notice = self._ensure_notice(rule_id, change.alarm_id)
+            if rule_id in change.queued:
+                track_queued_message(notice, change, self._now)
+
+    def _ensure_notice(self, rule_id: str, alarm_id: str) -> Notice:
+        notices = self._notices[alarm_id]
+        if rule_id not in notices:
+            notices[rule_id] = self._copy_from_former_id(rule_id, alarm_id) or new_notice(rule_id, alarm_id)
+        return notices[rule_id]
+
+    def _copy_from_former_id(self, rule_id: str, alarm_id: str) -> Notice | None:
+        """Continue the escalation of an equal rule, so that renaming a rule pages nobody again."""
+        rule = self._rules.get(rule_id)
+        for other in self._notices[alarm_id].values():
+            is_escalating = other.id in self._stored and bool(other.under or other.phase is Phase.NOTIFYING)
+            if rule is not None and is_escalating and other.signature == rule.act.signature:
+                under = other.under and notice_id(rule_id, alarm_id_of(other.under))
+                return structs.replace(
+                    other.copy(), id=notice_id(rule_id, alarm_id), rule=rule_id, under=under, sending=[]
+                )
+        return None
+
+    def _load_groups(self, alarm_ids: Collection[str]) -> None:
+        """Load these alarms, and the root-cause alarms that they are or were grouped under."""
+        loaded: set[str] = set()
+        wanted = set(alarm_ids)
+        while wanted:
+            loaded |= wanted
+            alarms = list(self._records.alarms(wanted))
+            self._result.alarms |= {alarm.id: alarm for alarm in alarms}
+            causes = {alarm.cause.alarm_id for alarm in alarms if alarm.cause is not None}
+            former = {each.under for alarm_id in wanted for each in self._notices[alarm_id].values() if each.under}
+            causes |= {name for alarm_id in wanted for name in _last_cause_ids(self._notices[alarm_id].values())}
+            wanted = (causes | {alarm_id_of(name) for name in former}) - loaded
+            if unread := wanted - self._notices.keys():
+                self._load_notices(unread)
+
+    def _ungroup_orphans(self) -> None:
+        """Let alarms page for themselves if their cause is damaged or deleted."""
+        for alarm in list(self._result.alarms.values()):
+            if alarm.cause is not None and alarm.cause.alarm_id not in self._result.alarms:
+                self._result.alarms[alarm.id] = structs.replace(alarm, cause=None)
+
+    def _load_followers(self) -> None:
+        # Query for all notices, because a cause's count of followers is updated slightly later and may be stale.
+        for under, problem in self._records.followers(self._stored.keys()) if self._stored else ():
+            self._followers.setdefault(under, {})[problem.alarm_id] = problem
+
+    def _apply_delivery_results(self) -> None:
+        # Include failed messages, because an operator can retry them.
+        undelivered = [
+            (notice, recipient, recipient.page)
+            for notices in self._notices.values()
+            for notice in notices.values()
+            for recipient in notice.recipients
+            if recipient.page is not None
+            and (recipient.page.result is not DeliveryResult.DELIVERED or recipient.ladder)
+        ]
+        outbox_ids = {name for _, recipient, _ in undelivered for name in recipient.undelivered()}
+        # A ladder without a usable channel has failed, although it has nothing in the outbox.
+        results = self._records.delivery_results(outbox_ids) if outbox_ids else {}
+        for notice, recipient, page in undelivered:
+            if recipient.ladder is None:
+                result = results.get(page.notification_id, page.result)
+            else:
+                result = ladders.apply_results(notice, recipient, ladder=recipient.ladder, results=results)
+            recipient.page = structs.replace(page, result=result)
+            if recipient.page.result is DeliveryResult.DELIVERED:
+                recipient.delivered, recipient.has_received, recipient.unconfirmed = recipient.page, True, ()
+
+    # Deciding
+
+    def _processing_order(self, alarm_id: str) -> tuple[bool, float, tuple[bool, bool], str]:
+        """Sort key that puts resolved alarms before open ones, and grouped alarms before their root causes."""
+        alarm = self._result.alarms.get(alarm_id)
+        was_follower = any(notice.under for notice in self._notices[alarm_id].values())
+        # An alarm that has left its group comes after its own new followers, and before its former cause.
+        place = (False, False) if alarm is not None and alarm.cause is not None else (True, not was_follower)
+        if alarm is None or alarm.open:
+            return True, 0.0, place, alarm_id
+        return False, alarm.resolved or 0.0, place, alarm_id
+
+    def _continue_problems(self, alarm_id: str) -> None:
+        """If an alarm opened soon after its entity's last one, let it inherit that alarm's timers and escalations."""
+        opening = next((change for change in self._changes.get(alarm_id, ()) if change.opened_on), None)
+        if opening is None:
+            return
+        earlier_alarms = [each for each in self._resolved.get(opening.opened_on, ()) if each.id != alarm_id]
+        # The changes of a later alarm have not been processed yet.
+        earlier_alarms = [
+            each for each in earlier_alarms if each.id not in self._changes and each.created <= opening.at
+        ]
+        previous = max(earlier_alarms, key=lambda each: each.created, default=None)
+        for earlier in () if previous is None else self._notices[previous.id].values():
+            rule = self._rules.get(earlier.rule)
+            if rule is not None and rule.act.mode is Mode.PAGING and opening.at < ends_at(earlier):
+                notice = self._ensure_notice(earlier.rule, alarm_id)
+                self._result.withdrawn.update(past_problems.cancel_report(earlier))
+                continue_problem(earlier, notice)
+                self._result.cause_notice_ids.add(notice.id)
+
+    def _advance_alarm(self, alarm_id: str) -> set[str]:
+        """Run each rule's state machine for one alarm. Return the ids of its root-cause alarms to re-evaluate next."""
+        self._continue_problems(alarm_id)
+        notices = [notice for _, notice in sorted(self._notices[alarm_id].items()) if notice.phase is not Phase.CLOSED]
+        former = {notice.under for notice in notices if notice.under}
+        for under in former:
+            self._followers.get(under, {}).pop(alarm_id, None)
+
+        had_marks = any(notice.has_marks for notice in notices)
+        for notice in notices:
+            notice.has_marks = False
+
+        alarm = self._result.alarms.get(alarm_id)
+        if alarm is None:
+            marks = {}
+            for notice in notices:
+                close_notice(notice)
+        else:
+            marks = self._advance_notices(alarm, notices, former_cause_ids={alarm_id_of(name) for name in former})
+        if marks or had_marks:
+            self._result.marks[alarm_id] = marks
+
+        for notice in notices:
+            if notice.problem is not None:
+                self._followers.setdefault(notice.under, {})[alarm_id] = notice.problem
+                self._ensure_notice(notice.rule, alarm_id_of(notice.under))
+        cause_notice_ids = former | {notice.under for notice in notices if notice.under}
+        if alarm is not None and alarm.cause is not None:
+            # The alarm may have left the report of its past problem to its cause.
+            cause_notice_ids |= {each.id for each in self._notices[alarm.cause.alarm_id].values() if each.past}
+        self._result.cause_notice_ids |= cause_notice_ids
+        return {alarm_id_of(name) for name in cause_notice_ids} | self._flapping_causes(alarm)
+
+    def _flapping_causes(self, alarm: Alarm | None) -> set[str]:
+        """Return the id of the alarm's root cause if the cause is flapping, as a set of at most one id.
+
+        Such a cause must be re-evaluated, because it is paged again when many more alarms are grouped under it.
+        """
+        cause = None if alarm is None or alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
+        return {cause.id} if cause is not None and cause.unstable is not None else set()
+
+    def _advance_notices(
+        self, alarm: Alarm, notices: Sequence[Notice], *, former_cause_ids: Collection[str]
+    ) -> dict[str, UnnotifiedMark]:
+        cause = None if alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
+        is_independent = keeps_own_escalation(alarm, cause, notices, self._rules)
+        if cause is not None and _is_cause_ruled_out(alarm, cause):
+            cause = None
+        cause_ids = [*([] if cause is None else [cause.id]), *sorted(former_cause_ids)]
+        last_cause_ids = _last_cause_ids(notices).difference(cause_ids)
+        later_openings = (each.at for each in self._openings.get(alarm.entity_id, ()) if each.alarm_id in self._changes)
+        messages = self._messages.setdefault(alarm.id, [])
+        earlier_messages = len(messages)
+        situation = Situation(
+            alarm=alarm,
+            alert=snapshot_alert(alarm),
+            changes=self._changes.pop(alarm.id, ()),
+            cause=cause,
+            former_causes=[self._result.alarms[name] for name in former_cause_ids if name in self._result.alarms],
+            cause_notices=[each for name in dict.fromkeys(cause_ids) for each in self._notices[name].values()],
+            last_cause_notices=[each for name in last_cause_ids for each in self._notices[name].values()],
+            is_independent=is_independent,
+            next_alarm_at=None if alarm.open else min(later_openings, default=None),
+            notices=notices,
+            directory=self._directory,
+            now=self._now,
+            grouped_until=self._grouped_until,
+            is_joining=alarm.id in self._joining,
+            has_backlog=self._has_backlog,
+            messages=messages,
+            withdrawn=self._result.withdrawn,
+        )
+        updaters = [Updater(notice, self._rules.get(notice.rule), situation) for notice in notices]
+
+        # Each rule's decision can depend on the alerts that the other rules track.
+        for notice in notices:
+            self._update_repair(notice, alarm, repaired=cause or alarm)
+            observe_alarm(notice, self._rules.get(notice.rule), situation)
+        escalators = []
+        for notice in notices:
+            followers = list(self._followers.get(notice.id, {}).values())
+            followers += [part for problem in followers if problem.other_teams for part in problem.other_teams]
+            escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
+            if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
+                notice.wake_by(self._now + REPAIR_POLL_INTERVAL)
+        # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
+        escalators = [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
+        for escalator in escalators:
+            escalator.advance()
+        page_fallback(escalators, situation)
+        marks = find_unnotified(escalators, situation)
+        for escalator in escalators:
+            escalator.finish()
+
+        for updater in updaters:
+            updater.send_updates()
+        manual_pages.notify_assignees(situation)
+        for notice, updater in zip(notices, updaters, strict=True):
+            self._report_end(notice, updater, situation)
+
+        senders = {message.notice_id for message in messages[earlier_messages:]}
+        for notice in notices:
+            release_recipients(notice)
+            if notice.id in senders or (notice.last_state is None and notice.recipients):
+                notice.last_state = alarm.state
+        self._result.messages += ladders.send_over_channels(messages[earlier_messages:], escalators, situation)
+        return marks
+
+    def _update_repair(self, notice: Notice, alarm: Alarm, *, repaired: Alarm) -> None:
+        """Let the repair of an alarm or its cause delay only a new problem, so that it adds to no earlier wait."""
+        if notice.repair is None and not self._repairs:
+            return
+        rule = self._rules.get(notice.rule)
+        has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
+        if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
+            notice.repair = None
+        elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < repaired.created:
+            notice.repair = None  # It fell due before its cause began, while the sender was down.
+        elif self._repairs is not None:
+            notice.repair = repair = self._repairs.get(repaired.id)
+            if repair is not None:
+                notice.repair = repair._replace(until=holds.limit_wait_to_hours(rule, repair.until, self._now))
+
+    def _report_end(self, notice: Notice, updater: Updater, situation: Situation) -> None:
+        """Report a problem that is past and an alarm that is resolved, and close the notice once that is done."""
+        alarm, rule = situation.alarm, self._rules.get(notice.rule)
+        pages = rule is not None and rule.act.mode is Mode.PAGING
+        is_resolved_by_hand = any(match.is_resolved for change in situation.changes for match in change.alerts)
+        has_recovered = not alarm.open and not alarm.state and not is_resolved_by_hand
+        if pages and has_recovered and resolution_waits(notice, next_alarm_at=situation.next_alarm_at, now=self._now):
+            notice.wake_by(ends_at(notice))
+            return
+
+        if rule is not None and pages:
+            if notice.was_due and situation.cause is not None and not notice.is_failing:
+                self._ensure_notice(notice.rule, situation.cause.id)
+                situation.cause_notices = [*self._notices[situation.cause.id].values()]
+            past_problems.begin_report(notice, situation)
+            past_problems.continue_report(notice, rule.act, situation)
+        if not alarm.open:
+            if not notice.has_ended:
+                notice.has_ended = True
+                updater.send_resolution()
+            if notice.past is None or not pages:
+                close_notice(notice)
+
+    def _collect_changed_notices(self) -> None:
+        for notices in self._notices.values():
+            for notice in notices.values():
+                if notice.phase is Phase.CLOSED:
+                    notice.wake_at = None
+                stored = self._stored.get(notice.id)
+                if stored is None:
+                    self._result.new_notice_ids.add(notice.id)
+                if notice != stored or notice.sending or notice.withdrawing:
+                    self._result.notices[notice.id] = notice

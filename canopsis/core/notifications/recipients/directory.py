@@ -1,0 +1,291 @@
+"""Resolves the addresses in a rule's ``to`` to the receivers and mailboxes that are responsible at a given time."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, lru_cache
+from math import inf
+from typing import Any, NamedTuple
+
+from canopsis.core.notifications import notification_settings
+from canopsis.core.notifications.recipients import receiver
+from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.on_call import absences, contact, rota, shifts, team
+from canopsis.core.on_call.addresses import ACCOUNT_KINDS, Address, account_contact_id, address_of
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.shifts import Shift
+from canopsis.core.on_call.team import Team
+
+KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, absences.KIND, notification_settings.KIND)
+"""The kinds of configuration objects that are needed to resolve recipients."""
+
+SHIFT_LOOKAHEAD = 7 * 86_400.0
+"""How far ahead the end of a shift is searched, in seconds. A longer shift is checked again after this time."""
+
+MAX_CACHED_AUDIENCES = 4096
+
+_parse_address = lru_cache(maxsize=4096)(address_of)
+
+
+class Destination(NamedTuple):
+    """A receiver or a mailbox that a message can be delivered to.
+
+    Attributes:
+        name: The id of a receiver, or a mail address.
+        label: The display name of its contact, or else ``name``.
+        contact: The id of the contact that it belongs to, if any.
+        via_rota: Whether it gets the message only because its contact is on call.
+    """
+
+    name: str
+    label: str
+    contact: str = ""
+    via_rota: bool = False
+
+
+@dataclass(slots=True)
+class Audience:
+    """The recipients that a list of addresses resolves to at a given time.
+
+    Attributes:
+        destinations: The receivers and mailboxes, by name.
+        personal: The names of the pagers, and of those found through a contact, a rota, a team or a mail address.
+        logs: The names of the destinations that only write to the log.
+        names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
+        people: The display names of the contacts that they belong to.
+        missing: The reason for each address that resolves to nobody.
+        valid_until: When the next shift of one of the rotas begins.
+    """
+
+    destinations: dict[str, Destination] = field(default_factory=dict)
+    personal: set[str] = field(default_factory=set)
+    logs: set[str] = field(default_factory=set)
+    names_people: bool = False
+    people: list[str] = field(default_factory=list)
+    missing: list[Verdict] = field(default_factory=list)
+    valid_until: float = inf
+
+    @property
+    def counting(self) -> Collection[str]:
+        """The destinations that count. A chat room cannot replace a person, and the log counts only alone."""
+        names = self.personal if self.names_people else self.destinations.keys()
+        return (names - self.logs or names) if self.logs else names
+
+
+def is_ladder(name: str) -> bool:
+    """Whether a destination stands for all the channels of a person. See ``ladders.py``."""
+    return name.startswith("contact:")
+
+
+def owners_of(alert: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return an alarm's team, owner and assignee as strings such as ``team:dba``, to resolve ``alarm:`` addresses."""
+    by_role = {
+        "team": alert.get("team"),
+        "owner": alert.get("owner"),
+        "assignee": (alert.get("assignee") or {}).get("name"),
+    }
+    return tuple(f"{role}:{name}" for role, name in by_role.items() if name)
+
+
+def alarm_roles(addresses: Iterable[str]) -> frozenset[str]:
+    """Return the alarm fields that these addresses refer to, such as ``team`` for ``alarm:team``."""
+    return frozenset(address.name for address in map(_parse_address, addresses) if address.kind == "alarm")
+
+
+@dataclass(frozen=True)
+class Directory:
+    """The receivers, contacts, rotas and teams of a site. It caches shifts and audiences, so use it in one thread.
+
+    Attributes:
+        receivers: The ids of all receivers.
+        fallback: The addresses that are paged when a rule reaches nobody.
+        tracking: The receivers that open an incident or a ticket for each alarm, and must be sent its resolution.
+        repeating: The receivers that keep alerting until they are sent an acknowledgement.
+        inactive: The ids of the contacts whose user is disabled or deleted.
+        phone_receivers: The receivers that send to the phone number of a contact.
+        voice_receivers: The receivers that call, and so deliver nothing but pages.
+        uses_ladders: Whether a contact with channels resolves to one destination, instead of to its ``to``.
+        pagers: The receivers that count like people, because they reach a mailbox or a phone.
+        logs: The receivers that only write to the log.
+    """
+
+    receivers: Collection[str]
+    contacts: Mapping[str, Contact]
+    rotas: Mapping[str, Rota]
+    fallback: Sequence[str] = ()
+    tracking: Collection[str] = ()
+    repeating: Collection[str] = ()
+    teams: Mapping[str, Team] = field(default_factory=dict)
+    inactive: Collection[str] = ()
+    phone_receivers: Collection[str] = ()
+    voice_receivers: Collection[str] = ()
+    uses_ladders: bool = False
+    pagers: Collection[str] = ()
+    logs: Collection[str] = ()
+    _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
+    _audiences: dict[tuple[tuple[str, ...], ...], tuple[float, Audience]] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+
+    @classmethod
+    def of(
+        cls,
+        by_kind: Mapping[str, Mapping[str, Any]],
+        *,
+        tracking_notifiers: Collection[str] = (),
+        repeating_notifiers: Collection[str] = (),
+        inactive: Collection[str] = (),
+    ) -> Directory:
+        """Build the directory from the stored receivers, contacts, rotas, teams and settings, keyed by kind and id."""
+        receivers = by_kind[receiver.KIND.name]
+        settings = by_kind[notification_settings.KIND.name].get(notification_settings.DEFAULT)
+        active_contacts = by_kind[contact.KIND.name].keys() - inactive
+        attendance = absences.Attendance.of(by_kind.get(absences.KIND.name, {}).values(), active_contacts)
+        return cls(
+            receivers=receivers,
+            contacts=by_kind[contact.KIND.name],
+            rotas={name: attendance.apply(stored) for name, stored in by_kind[rota.KIND.name].items()},
+            teams=by_kind.get(team.KIND.name, {}),
+            fallback=() if settings is None else settings.fallback,
+            tracking={name for name, each in receivers.items() if each.notifier in tracking_notifiers},
+            repeating={name for name, each in receivers.items() if each.notifier in repeating_notifiers},
+            inactive=inactive,
+            phone_receivers={name for name, each in receivers.items() if each.needs_phone},
+            voice_receivers={name for name, each in receivers.items() if each.notifier == "twilio_voice"},
+            pagers={name for name, target in receivers.items() if target.is_pager},
+            logs={name for name, target in receivers.items() if target.notifier == "log"},
+        )
+
+    @cached_property
+    def with_ladders(self) -> Directory:
+        """This directory as the notification pipeline uses it."""
+        return replace(self, uses_ladders=True)
+
+    @cached_property
+    def contact_roles(self) -> frozenset[str]:
+        """The alarm fields that contacts forward to, such as ``team`` if a contact has the address ``alarm:team``.
+
+        These fields can affect the recipients of any rule that notifies such a contact.
+        """
+        return alarm_roles(address for person in self.contacts.values() for address in person.to)
+
+    def audience(self, addresses: Collection[str], owners: Collection[str], now: float) -> Audience:
+        """Resolve addresses to the recipients responsible at ``now``.
+
+        ``owners`` holds the alarm's team, owner and assignee, such as ``team:dba``, for addresses like ``alarm:team``.
+        The result is shared between callers, so do not change it.
+        """
+        key = tuple(addresses), tuple(owners)
+        resolved_at, cached = self._audiences.get(key, (inf, None))
+        if cached is not None and resolved_at <= now < cached.valid_until:
+            return cached
+        if len(self._audiences) >= MAX_CACHED_AUDIENCES:
+            self._audiences.clear()
+
+        audience = self._resolve(addresses, owners, now)
+        audience.logs = audience.destinations.keys() & self.logs
+        people = [text for text in addresses if text in self.pagers or _names_people(text, owners)]
+        if people:
+            of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)
+            audience.personal, audience.names_people = set(of_people.destinations), True
+        self._audiences[key] = now, audience
+        return audience
+
+    def destination_name(self, text: str, person: Contact | None) -> str | None:
+        """Return the outbox destination of an address of ``person``, or None if it forwards or leads nowhere."""
+        if contact_id := account_contact_id(text):
+            return text if contact_id in self.contacts and contact_id not in self.inactive else None
+        if text in self.phone_receivers:
+            return receiver.phone_destination(text, person.id) if person is not None and person.phone else None
+        return text if text in self.receivers or _parse_address(text).kind == "mail" else None
+
+    def _resolve(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
+        audience = Audience()
+        queue: deque[tuple[str, Contact | None, bool]] = deque((text, None, False) for text in addresses)
+        # Follow each address at most twice, with and without a rota on the way. This also breaks cycles.
+        seen: set[tuple[str, bool]] = set()
+        while queue:
+            text, person, via_rota = queue.popleft()
+            name = self.destination_name(text, person)
+            if (name or text, via_rota) in seen:
+                continue
+            seen.add((name or text, via_rota))
+
+            address = _parse_address(text)
+            if name is not None and address.kind in ACCOUNT_KINDS:
+                _add_destination(audience, name, self.contacts[address.name], via_rota=via_rota)
+            elif name is not None:
+                _add_destination(audience, name, person, via_rota=via_rota)
+            elif address.kind in ("contact", *ACCOUNT_KINDS) and address.name in self.inactive:
+                audience.missing.append(Verdict("inactive", text))
+            elif address.kind == "contact" and address.name in self.contacts:
+                person = self.contacts[address.name]
+                if _label_of(person) not in audience.people:
+                    audience.people.append(_label_of(person))
+                if person.channels and self.uses_ladders:
+                    _add_destination(audience, text, person, via_rota=via_rota)
+                else:
+                    queue.extend((each, person, via_rota) for each in person.to)
+            elif address.kind == "rota" and address.name in self.rotas:
+                shift = self._shift(address.name, now)
+                audience.valid_until = min(audience.valid_until, shift.stop)
+                if len(shift.contacts) >= address.place:
+                    queue.append((f"contact:{shift.contacts[address.place - 1]}", None, True))
+                else:
+                    audience.missing.append(Verdict("gap", text))
+            elif address.kind == "team" and (of_team := self._team_addresses(address)):
+                queue.extend((each, None, via_rota) for each in of_team)
+            elif address.kind == "alarm" and (of_owners := self._owner_addresses(text, owners)):
+                queue.extend((each, None, via_rota) for each in of_owners)
+            else:
+                audience.missing.append(Verdict("unknown", text))
+        return audience
+
+    def _team_addresses(self, address: Address) -> list[str]:
+        found = self.teams.get(address.name)
+        return [] if found is None else found.addresses(address.place, address.role)
+
+    def _owner_addresses(self, text: str, owners: Collection[str]) -> list[str]:
+        """Resolve an address such as ``alarm:team`` to the contact or team that this field of the alarm names.
+
+        If both have that id, the contact wins, unless the address has a suffix such as ``/2`` (second on call).
+        """
+        role, slash, suffix = text.removeprefix("alarm:").partition("/")
+        addresses = []
+        for name in (owner.removeprefix(f"{role}:") for owner in sorted(owners) if owner.startswith(f"{role}:")):
+            if name in self.contacts and not suffix:
+                addresses.append(f"contact:{name}")
+            elif name in self.teams:
+                addresses.append(f"team:{name}{slash}{suffix}")
+        return addresses
+
+    def _shift(self, rota_id: str, now: float) -> Shift:
+        shift = self._shifts.get(rota_id)
+        if shift is None or not shift.start <= now < shift.stop:
+            shift = self._shifts[rota_id] = next(shifts.between(self.rotas[rota_id], now, now + SHIFT_LOOKAHEAD))
+        return shift
+
+
+def _names_people(text: str, owners: Collection[str]) -> bool:
+    """Whether an address names people, not a receiver. For ``alarm:team``, the alarm must have a team."""
+    address = _parse_address(text)
+    if address.kind == "alarm":
+        return any(owner.startswith(f"{address.name}:") for owner in owners)
+    return address.kind != "receiver"
+
+
+def _label_of(person: Contact) -> str:
+    return person.name or person.id
+
+
+def _add_destination(audience: Audience, name: str, person: Contact | None, *, via_rota: bool) -> None:
+    known = audience.destinations.get(name)
+    if known is not None:
+        audience.destinations[name] = known._replace(via_rota=known.via_rota and via_rota)
+    elif person is None:
+        audience.destinations[name] = Destination(name, label=name)
+    else:
+        audience.destinations[name] = Destination(name, _label_of(person), person.id, via_rota)

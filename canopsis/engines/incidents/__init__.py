@@ -1,0 +1,1 @@
+"""Periodic work for major incidents. It runs in the report engine's beat."""

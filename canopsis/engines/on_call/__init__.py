@@ -1,0 +1,1 @@
+"""Periodic work for rotas. It runs in the report engine's beat."""

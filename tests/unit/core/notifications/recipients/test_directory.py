@@ -1,0 +1,50 @@
+"""How addresses lead to people's phones and browsers."""
+
+import pytest
+
+from canopsis.core.notifications.recipients.directory import MAX_CACHED_AUDIENCES, Directory
+from canopsis.core.notifications.recipients.receiver import Receiver, find_receiver
+from canopsis.core.on_call.contact import Contact
+
+ANN, BOB, DESK = "+33600000001", "+33600000002", "+33600000003"
+CONTACTS = {
+    "ann": Contact(id="ann", name="Ann", to=["phone"], phone=ANN),
+    "bob": Contact(id="bob", to=["phone"], phone=BOB),
+    "cy": Contact(id="cy", to=["phone"]),
+}
+
+
+@pytest.mark.parametrize(
+    ("notifier", "settings", "numbers"),
+    [("sms", {}, [[ANN], [BOB]]), ("twilio_voice", {}, [ANN, BOB]), ("sms", {"to": [DESK]}, [[DESK]])],
+)
+def test_a_receiver_uses_the_phone_of_each_contact_unless_it_has_a_number(notifier, settings, numbers):
+    receivers = {"phone": Receiver(id="phone", notifier=notifier, settings=settings)}
+    directory = Directory.of({"receiver": receivers, "contact": CONTACTS, "rota": {}, "notification-settings": {}})
+    audience = directory.audience(["contact:ann", "contact:bob", "contact:cy"], (), 0)
+    assert [find_receiver(name, receivers, CONTACTS).settings["to"] for name in audience.destinations] == numbers
+
+
+def test_push_reaches_only_a_contact_who_exists_and_is_active():
+    directory = Directory(receivers=(), contacts=CONTACTS, rotas={}, inactive={"bob"})
+    audience = directory.audience(["push:ann", "push:bob", "push:nobody"], (), 0)
+    assert [(each.name, each.label) for each in audience.destinations.values()] == [("push:ann", "Ann")]
+    assert [each.detail for each in audience.missing] == ["push:bob", "push:nobody"]
+
+
+def test_alarms_with_many_different_owners_do_not_grow_the_cache_without_limit():
+    directory = Directory(receivers=["room"], contacts={}, rotas={})
+    first = directory.audience(["room"], (), 0)
+    assert directory.audience(["room"], (), 0) is first
+    for number in range(MAX_CACHED_AUDIENCES):
+        directory.audience(["room"], [f"owner:{number}"], 0)
+    assert directory.audience(["room"], (), 0) is not first
+
+
+@pytest.mark.parametrize(
+    ("to", "counting"), [(["apprise", "slack"], {"apprise"}), (["slack", "log"], {"slack"}), (["log"], {"log"})]
+)
+def test_a_chat_does_not_count_beside_a_declared_pager_nor_the_log_beside_a_chat(to, counting):
+    receivers = {name: Receiver(id=name, notifier=name, pager=name == "apprise") for name in to}
+    directory = Directory.of({"receiver": receivers, "contact": {}, "rota": {}, "notification-settings": {}})
+    assert set(directory.audience(to, (), 0).counting) == counting

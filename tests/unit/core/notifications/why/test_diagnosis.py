@@ -1,0 +1,98 @@
+"""The reason that the safety check gives for a listed alarm."""
+
+from __future__ import annotations
+
+import pytest
+
+from canopsis.core.alarms.alarm import UnnotifiedMark
+from canopsis.core.notifications.paging.notice import LogEntry, Notice, Phase
+from canopsis.core.notifications.rule import KIND
+from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.notifications.why.diagnosis import diagnose
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.safety_check import Diagnosis, MissedAlarm
+from tests.support.critical_alarms import BEGAN, critical_alarm, grouped_under, step
+
+NOW = BEGAN + 900
+PAGE = {"to": ["chat"]}
+HOOK = {"notifier": "slack"}
+
+
+def diagnosis(*rules, alarm=None, cause=None, notices=(), **options):
+    documents = [{"id": f"r{index}", "pattern": {"state": 2}} | rule for index, rule in enumerate(rules)]
+    rule_set = build_rule_set(KIND, documents, {})
+    assert not rule_set.refused
+    missed = MissedAlarm(alarm or critical_alarm(), cause, BEGAN)
+    return diagnose(missed, rules=rule_set.rules, notices=notices, now=NOW, **options)
+
+
+def notice(phase=Phase.NOTIFYING, **fields):
+    return Notice(id="db/r0", rule="r0", alarm_id="db", phase=phase, **fields)
+
+
+@pytest.mark.parametrize(
+    ("rule", "expected"),
+    [
+        (PAGE | {"pattern": {"component": "web"}}, Diagnosis("no_rule")),
+        ({"notifier": "webhook"}, Diagnosis("feed", "r0")),
+        (PAGE | {"on": ["ack"]}, Diagnosis("no_rule")),
+        (PAGE | {"on": ["statedec"]}, Diagnosis("idle", "r0")),
+        (PAGE | {"after": "1h"}, Diagnosis("young", "r0", until=BEGAN + 3600)),
+        (PAGE | {"start": "2040-01-02T09:00:00Z"}, Diagnosis("off_hours", "r0", until=BEGAN + 3600)),
+        (PAGE | {"stop": "2040-01-01T09:00:00Z"}, Diagnosis("off_hours", "r0")),
+        (HOOK | {"start": "2040-01-02T08:01:00Z"}, Diagnosis("idle", "r0")),
+    ],
+)
+def test_alarm_that_no_rule_should_page_is_listed_without_being_a_fault(rule, expected):
+    assert diagnosis(rule) == expected
+    assert expected.only_listed
+
+
+def test_alarm_or_cause_marked_unnotified_is_diagnosed_as_unnotified():
+    marked = critical_alarm(unnotified=UnnotifiedMark(BEGAN, "r0", "gap", "db"))
+    assert diagnosis(PAGE, alarm=marked) == diagnosis(PAGE, cause=marked) == Diagnosis("unnotified", "r0")
+
+
+def test_a_delay_rule_on_the_cause_does_not_excuse_a_missing_page():
+    assert not diagnosis(PAGE, cause=critical_alarm("sw", pending_until=NOW + 60)).only_listed
+
+
+@pytest.mark.parametrize("rule", [PAGE, PAGE | {"on": ["stateinc"]}, HOOK | {"on": ["opened"]}])
+def test_an_alarm_that_its_matching_rule_never_processed_is_diagnosed_as_overdue(rule):
+    found = diagnosis(rule, PAGE | {"after": "1h"})
+    assert (found.reason, found.rule) == ("unseen", "r0")
+    assert found.deadline < NOW
+
+
+def test_a_missing_message_is_diagnosed_even_if_the_alarm_is_recorded_as_handled():
+    assert diagnosis(PAGE, notices=[notice()]) == Diagnosis("lost", "r0", deadline=BEGAN + 5 + 240)
+    assert diagnosis(PAGE, notices=[notice(Phase.HANDLED)]) == Diagnosis("stuck", "r0", deadline=BEGAN + 5 + 660)
+
+
+def test_a_rule_with_specific_triggers_owes_no_page_until_one_occurs():
+    rule = PAGE | {"on": ["stateinc"]}
+    assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}).reason == "idle"
+    assert diagnosis(rule, alarm=critical_alarm(steps=[step("stateinc", BEGAN, muted=True)])).reason == "idle"
+    assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}, notices=[notice(armed=True)]).reason == "lost"
+    worsened = critical_alarm(steps=[step("stateinc", BEGAN - 60), step("stateinc", BEGAN)])
+    assert diagnosis(HOOK | {"on": ["opened"]}, alarm=worsened).reason == "idle"
+
+
+def test_the_delivery_deadline_starts_at_the_change_that_made_the_page_due():
+    steps = [step("stateinc", BEGAN), step("pbhleave", NOW)]
+    assert diagnosis(PAGE, alarm=critical_alarm(steps=steps)).deadline == NOW + 240
+    assert diagnosis(PAGE | {"start": "2040-01-02T08:15:00Z"}).deadline == NOW + 240
+    assert diagnosis(PAGE, rules_saved_at={"r0": NOW}).deadline == NOW + 240
+    assert diagnosis(PAGE, notices=[notice(log=[LogEntry(NOW, Verdict("told"))])]).deadline == NOW + 240
+    follower = critical_alarm(cause=grouped_under("sw"))
+    assert diagnosis(PAGE, alarm=follower, cause=critical_alarm("sw", steps=steps)).deadline == NOW + 660
+
+
+def test_a_page_that_is_still_waiting_counts_as_stuck_unless_the_rule_has_a_long_delay():
+    waiting = [notice(Phase.WAITING, log=[LogEntry(NOW, Verdict("young", until=NOW + 5))])]
+    assert diagnosis(PAGE | {"after": "12m"}, notices=waiting) == Diagnosis("young", "r0", until=NOW + 5)
+    assert diagnosis(PAGE, notices=waiting) == Diagnosis("stuck", "r0", deadline=NOW + 5 + 660)
+
+
+def test_alarm_older_than_outbox_retention_is_diagnosed_as_expired():
+    assert diagnosis(PAGE, messages_kept_since=BEGAN) == Diagnosis("expired", "r0")
