@@ -1,20 +1,23 @@
-"""The notification pipeline, which decides who is notified of an alarm, when, and with what text.
+"""Decides whom to page about an alarm, and when.
 
-A change of an alarm passes through these modules, in this order:
+The worker matches each change against the rules (``routing``). The sender collects these changes, due timers and
+delivery results (``rounds``), and passes each alarm concerned through seven stages:
 
-1. ``routing`` runs in the worker and matches the change against the rules.
-2. ``rounds`` runs in the sender and collects the inputs: changes, timers and delivery results.
-3. ``state_machine`` decides for each rule and alarm whether to wait, hold, notify or close.
-4. ``escalation_and_handover`` pages whoever is responsible now, and moves on when they do not respond.
-5. ``fallback`` pages the site's fallback recipients, or marks the alarm, when nobody was reached.
-6. ``updates`` reports later changes to the people who were notified.
-7. ``past_problems`` reports a problem that ended before anybody could be reached.
-8. ``ladders`` sends the messages for a person over the channels that they have chosen.
-9. ``rendering`` builds the text of each message when it leaves the outbox.
+1. ``observation``: how long has each problem lasted? See also ``problem_clock`` and ``alert_clock``.
+2. ``waits``: which problems are due?
+3. ``responsibility``: who is responsible for them? ``state_machine`` runs stages 2 and 3.
+4. ``escalation_and_handover``: who of them lacks a page, and is the next step due?
+5. ``fallback``: was nobody reached?
+6. ``updates`` and ``past_problems``: who needs to learn of a change, or of the end?
+7. ``ladders``: by which of a person's channels?
 
-``alert_clock`` tracks each alert of an alarm, and ``alert_problems`` hands those that are due to step 3.
-``manual_pages`` adds the pages that operators ask for.
+The terms:
 
-A *notice* is the stored state of one rule for one alarm. A *follower* is an alarm grouped under another, its *cause*.
+- A *notice* is the stored state of one rule for one alarm.
+- A *run* is one escalation through the rule's steps. A notice has one for each responsible team.
+- A *hold* is a reason not to page now. A *mute* is a hold that a person chose.
+- A *follower* is an alarm that is grouped under another, its *cause*.
+- A *round* is one pass over all alarms that have new input.
+
 ``docs/paging-guarantee.md`` states the guarantee, and ``tests/paging_simulator`` checks it.
 """

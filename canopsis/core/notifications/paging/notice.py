@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from enum import StrEnum
 from math import inf
 from typing import Any, NamedTuple
@@ -12,6 +12,7 @@ import msgspec
 from canopsis.core.alarms import failure_clocks
 from canopsis.core.notifications.messages.context import MessageContext, Occasion, PageRequest, PastProblem
 from canopsis.core.notifications.paging.outgoing import notification_id
+from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.runbooks.hold import RepairHold
 from canopsis.core.runbooks.runbook import MAX_HOLD
@@ -496,6 +497,28 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             self.waited += now - run.unreached_since
             run.unreached_since = None
 
+    def pause_runs(self, runs: Iterable[EscalationRun], now: float) -> None:
+        for run in runs:
+            self.stop_waiting(run, now)
+            if run.paused_at is None:
+                run.paused_at = now
+
+    def end_runs(self, runs: Collection[EscalationRun]) -> None:
+        if runs:
+            self.runs = [run for run in self.runs if not any(run is ended for ended in runs)]
+            self.release_recipients()
+
+    def release_recipients(self) -> None:
+        """Flag the recipients who are no longer responsible, so that they get a new page if that changes back."""
+        responsible = {name for run in self.runs for name in run.audience}
+        for recipient in self.recipients:
+            if recipient.name not in responsible and self.rule != BY_HAND:
+                recipient.is_current = False
+
+    def close(self) -> None:
+        self.phase, self.wake_at = Phase.CLOSED, None
+        self.under, self.problem = "", None
+
     def wake_by(self, time: float) -> None:
         """Schedule the next evaluation of this rule and alarm for ``time``, unless an earlier one is scheduled."""
         if time < (inf if self.wake_at is None else self.wake_at):
@@ -529,6 +552,12 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             log=list(self.log),
             sending=list(self.sending),
         )
+
+
+def notified_destinations(notices: Iterable[Notice]) -> set[str]:
+    """Return the destinations that were sent a page or an update, and not the end of the problem."""
+    recipients = (each for notice in notices if not notice.has_ended for each in notice.recipients)
+    return {each.name for each in recipients if each.page is None or not each.page.is_past}
 
 
 def notice_id(rule_id: str, alarm_id: str) -> str:

@@ -13,6 +13,7 @@ from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging import holds, ladders, manual_pages, past_problems
 from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.escalation_and_handover import Escalator
 from canopsis.core.notifications.paging.fallback import find_unnotified, page_fallback
 from canopsis.core.notifications.paging.notice import (
     RECOVERY_TIME,
@@ -24,16 +25,14 @@ from canopsis.core.notifications.paging.notice import (
     new_notice,
     notice_id,
 )
+from canopsis.core.notifications.paging.observation import observe_alarm
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.problem_clock import ends_at, track_queued_message
 from canopsis.core.notifications.paging.recurrence import continue_problem, resolution_waits
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.paging.state_machine import (
     advance_notice,
-    close_notice,
     keeps_own_escalation,
-    observe_alarm,
-    release_recipients,
 )
 from canopsis.core.notifications.paging.updates import Updater
 from canopsis.core.notifications.recipients.directory import Directory
@@ -358,9 +357,10 @@ class _Round:
         if alarm is None:
             marks = {}
             for notice in notices:
-                close_notice(notice)
+                notice.close()
         else:
-            marks = self._advance_notices(alarm, notices, former_cause_ids={alarm_id_of(name) for name in former})
+            situation = self._build_situation(alarm, notices, former_cause_ids={alarm_id_of(name) for name in former})
+            marks = self._run_stages(situation)
         if marks or had_marks:
             self._result.marks[alarm_id] = marks
 
@@ -383,9 +383,9 @@ class _Round:
         cause = None if alarm is None or alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
         return {cause.id} if cause is not None and cause.unstable is not None else set()
 
-    def _advance_notices(
+    def _build_situation(
         self, alarm: Alarm, notices: Sequence[Notice], *, former_cause_ids: Collection[str]
-    ) -> dict[str, UnnotifiedMark]:
+    ) -> Situation:
         cause = None if alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
         is_independent = keeps_own_escalation(alarm, cause, notices, self._rules)
         if cause is not None and _is_cause_ruled_out(alarm, cause):
@@ -393,9 +393,7 @@ class _Round:
         cause_ids = [*([] if cause is None else [cause.id]), *sorted(former_cause_ids)]
         last_cause_ids = _last_cause_ids(notices).difference(cause_ids)
         later_openings = (each.at for each in self._openings.get(alarm.entity_id, ()) if each.alarm_id in self._changes)
-        messages = self._messages.setdefault(alarm.id, [])
-        earlier_messages = len(messages)
-        situation = Situation(
+        return Situation(
             alarm=alarm,
             alert=snapshot_alert(alarm),
             changes=self._changes.pop(alarm.id, ()),
@@ -411,31 +409,35 @@ class _Round:
             grouped_until=self._grouped_until,
             is_joining=alarm.id in self._joining,
             has_backlog=self._has_backlog,
-            messages=messages,
+            messages=self._messages.setdefault(alarm.id, []),
             withdrawn=self._result.withdrawn,
         )
+
+    def _run_stages(self, situation: Situation) -> dict[str, UnnotifiedMark]:
+        """Pass one alarm through the stages. Each runs for all rules before the next, because rules share pages."""
+        alarm, notices, messages = situation.alarm, situation.notices, situation.messages
+        earlier_messages = len(messages)
         updaters = [Updater(notice, self._rules.get(notice.rule), situation) for notice in notices]
 
-        # Each rule's decision can depend on the alerts that the other rules track.
+        # 1. How long has each problem lasted?
         for notice in notices:
-            self._update_repair(notice, alarm, repaired=cause or alarm)
+            self._update_repair(notice, alarm, repaired=situation.cause or alarm)
             observe_alarm(notice, self._rules.get(notice.rule), situation)
-        escalators = []
-        for notice in notices:
-            followers = list(self._followers.get(notice.id, {}).values())
-            followers += [part for problem in followers if problem.other_teams for part in problem.other_teams]
-            escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
-            if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
-                notice.wake_by(self._now + REPAIR_POLL_INTERVAL)
-        # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
-        escalators = [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
+
+        # 2 and 3. Which problems are due, and who is responsible for them?
+        escalators = self._find_escalations(situation)
+
+        # 4. Who lacks a page?
         for escalator in escalators:
             escalator.advance()
+
+        # 5. Was nobody reached?
         page_fallback(escalators, situation)
         marks = find_unnotified(escalators, situation)
         for escalator in escalators:
             escalator.finish()
 
+        # 6. Who needs an update?
         for updater in updaters:
             updater.send_updates()
         manual_pages.notify_assignees(situation)
@@ -444,11 +446,24 @@ class _Round:
 
         senders = {message.notice_id for message in messages[earlier_messages:]}
         for notice in notices:
-            release_recipients(notice)
+            notice.release_recipients()
             if notice.id in senders or (notice.last_state is None and notice.recipients):
                 notice.last_state = alarm.state
+
+        # 7. By which channel?
         self._result.messages += ladders.send_over_channels(messages[earlier_messages:], escalators, situation)
         return marks
+
+    def _find_escalations(self, situation: Situation) -> list[Escalator]:
+        escalators = []
+        for notice in situation.notices:
+            followers = list(self._followers.get(notice.id, {}).values())
+            followers += [part for problem in followers if problem.other_teams for part in problem.other_teams]
+            escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
+            if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
+                notice.wake_by(self._now + REPAIR_POLL_INTERVAL)
+        # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
+        return [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
 
     def _update_repair(self, notice: Notice, alarm: Alarm, *, repaired: Alarm) -> None:
         """Let the repair of an alarm or its cause delay only a new problem, so that it adds to no earlier wait."""
@@ -486,7 +501,7 @@ class _Round:
                 notice.has_ended = True
                 updater.send_resolution()
             if notice.past is None or not pages:
-                close_notice(notice)
+                notice.close()
 
     def _collect_changed_notices(self) -> None:
         for notices in self._notices.values():

@@ -1,4 +1,4 @@
-"""The first stage of the notification pipeline: matches a change of an alarm against the notification rules.
+"""Matches a change of an alarm against the notification rules.
 
 If a rule sends directly, such as to a webhook, its message is queued in the transaction that saves the alarm. If a
 rule lists recipients, ``state_machine.py`` later decides whom to page. That module tracks deliveries of both kinds.

@@ -1,0 +1,90 @@
+"""Stage 1: updates how long a problem has lasted, and whether a delivered page has reported it."""
+
+from __future__ import annotations
+
+from math import inf
+
+from canopsis.core.event_types.regroup import LEAVE
+from canopsis.core.notifications.paging import holds, past_problems
+from canopsis.core.notifications.paging.delayed_checks import measure_delayed_failures
+from canopsis.core.notifications.paging.notice import (
+    Notice,
+    Progress,
+    notified_destinations,
+)
+from canopsis.core.notifications.paging.problem_clock import update_clock
+from canopsis.core.notifications.paging.situation import Situation
+from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT
+from canopsis.core.notifications.rule import ActiveRule, Mode
+
+
+def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation) -> None:
+    """Bring a notice's clocks up to date, and record which of its problems have been reported."""
+    observed_before = notice.observed_at
+    was_due_before, began_before = notice.was_due, notice.began_at
+    if rule is not None and rule.act.mode is not Mode.FORWARDING:
+        _take_progress_from_cause(notice, rule, situation)
+        # A new problem may begin in the changes, so deliveries are first credited to the one before it.
+        past_problems.note_if_reported(notice, situation)
+        update_clock(notice, rule, situation)
+        if rule.act.mode is Mode.PAGING:
+            notice.signature = rule.act.signature
+            measure_delayed_failures(notice, rule, situation)
+            has_come_due = not was_due_before or notice.began_at != began_before
+            _note_owed_page(notice, rule, has_come_due=has_come_due, now=situation.now)
+        past_problems.note_if_reported(notice, situation)
+    if of_causes := [*situation.cause_notices, *situation.last_cause_notices]:
+        notified = notified_destinations([*situation.notices, *of_causes])
+        notice.known_to = tuple(sorted(notified.union(notice.known_to)))
+    notice.last_cause_id = "" if situation.cause is None else situation.cause.id
+    has_just_failed = notice.is_failing or notice.observed_at != observed_before
+    if has_just_failed and _is_muted_by_cause(notice, situation):
+        notice.was_due, notice.progress = notice.was_due and _has_outlasted_cause(notice, situation), None
+        for tracked in notice.alerts:
+            tracked.was_due = tracked.was_due and notice.was_due
+
+
+def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, now: float) -> None:
+    """Let a first page that fell due within the rule's hours go out after them, if Canopsis itself was late."""
+    # The page may have been waiting for its cause when the sender stopped.
+    has_missed_timer = notice.wake_at is not None and notice.wake_at <= notice.owed_until < now
+    has_begun = any(run.started_at >= notice.began_at for run in notice.runs)
+    if not notice.was_due or has_begun:
+        notice.owed_until = 0.0
+    elif (has_come_due or has_missed_timer) and not notice.under and not rule.is_active(now + MAX_CAUSE_WAIT):
+        notice.owed_until = now + MAX_CAUSE_WAIT
+
+
+def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
+    """Copy the root cause's escalation step to a grouped alarm, which resumes from that step if it is ungrouped."""
+    owners = () if notice.problem is None else situation.filter_owners(notice.problem.owners, rule.act)
+    for of_cause in (each for each in situation.cause_notices if each.id == notice.under):
+        for run in (each for each in of_cause.runs if each.owners in (owners, None)):
+            notice.progress = Progress.furthest([notice.progress, run.progress])
+            if run.unreached_since is not None:
+                notice.waited = max(notice.waited, situation.now - run.unreached_since)
+    # A mute of the group has ended its escalation.
+    left_at = max((change.at for change in situation.changes if LEAVE in change.words), default=inf)
+    for cause in situation.former_causes:
+        muted_at = left_at if cause.maintenance is not None else holds.last_mute_time(cause)
+        if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at <= left_at:
+            notice.progress = None
+
+
+def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
+    """Whether the alarm's root cause is in maintenance, or was muted while this alarm was grouped under it."""
+    cause = situation.cause
+    if cause is None:
+        return False
+    muted_at = holds.last_mute_time(cause)
+    changed_at = max(situation.joined_at(notice), notice.worsened_at, *(alert.changed_at for alert in notice.alerts))
+    was_in_group_then = muted_at is not None and changed_at <= muted_at <= (situation.alarm.resolved or inf)
+    if was_in_group_then or cause.maintenance is None:
+        return was_in_group_then
+    # After a restart of the sender, the window may have begun when the problem was already over.
+    return cause.maintenance_since < (notice.break_at or inf)
+
+
+def _has_outlasted_cause(notice: Notice, situation: Situation) -> bool:
+    resolved_at = None if situation.cause is None else situation.cause.resolved
+    return resolved_at is not None and resolved_at < (notice.break_at or situation.now)
