@@ -189,7 +189,9 @@ class Run:
         for segment in self.db[event_log.COLLECTION].find({"_id": {"$gte": self.begin}}, {"z": 1}):
             for group in segments.groups(segment):
                 # A resolve has the connector of its alarm, but is not ours.
-                found.update(each.event_id for each in group.events if each.connector == self.name and not each.author)
+                found.update(
+                    event.event_id for event in group.events if event.connector == self.name and not event.author
+                )
         return len(found)
 
     def _balanced(self) -> bool:

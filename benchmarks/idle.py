@@ -114,7 +114,7 @@ def measure(source: Path, broker: RabbitMQ, database: MongoDB, seconds: float) -
         api = Api(ClientSettings((f"http://{HOST}:{port}",), web.key_of("admin")))
         try:
             subprocess.run([prefix / "bin/hypcontrol", "start"], check=True, stdout=subprocess.DEVNULL)
-            eventually(lambda: [each["state"] for each in leases.instances(db, 30.0)] == ["running"] * 3)
+            eventually(lambda: [instance["state"] for instance in leases.instances(db, 30.0)] == ["running"] * 3)
             time.sleep(seconds)  # noqa: TID251 - being idle is what is measured
             for path in CONSOLE_READS * 10:
                 api.data("GET", path)

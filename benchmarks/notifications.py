@@ -51,7 +51,7 @@ def checks(state: int, names: Sequence[tuple[str, str]]) -> Iterator[tuple[str, 
 
 def storm(site: Site) -> dict[str, Any]:
     """Let a switch die after its services, beside an alarm of another cause; then let it return."""
-    dead = [*(each for each in SERVICES if HOSTS[each[0]] == SWITCHES[0]), (SWITCHES[0], "")]
+    dead = [*(service for service in SERVICES if HOSTS[service[0]] == SWITCHES[0]), (SWITCHES[0], "")]
     with closing(Receiver()) as hook, own_engines(site, site.chain) as running, client.opened(running.store) as db:
         save(db, [{"id": "pager", "notifier": "webhook", "settings": {"url": hook.url}}], "receiver")
         save(db, [{"id": "page", "pattern": {"state": 2}, "to": ["pager"]}], "notification-rule")
@@ -72,7 +72,7 @@ def storm(site: Site) -> dict[str, Any]:
         send(0, dead[::-1])
         wait.until(lambda: db[alarms.COLLECTION].count_documents({"open": True}) == 1 and hook.bodies[2:], PATIENCE)
         wait.until(lambda: hook.bodies[3:], 10.0)
-        return found | {"messages": [each["subject"] for each in hook.bodies[1:]]}
+        return found | {"messages": [body["subject"] for body in hook.bodies[1:]]}
 
 
 def _lines(db: Store) -> dict[str, int]:

@@ -231,7 +231,7 @@ def during_storm(run: Run) -> Iterator[dict[str, Any]]:
             ask(run.port, request("POST", "/api/v1/events", headers_of("operator"), json.dumps(event).encode()))
             wait.until(lambda: run.site.seen(run.db, [entity_id]), DRAIN_SECONDS)
             listed = time.monotonic() - began
-            wait.until(lambda: any(entity_id == each["entity_id"] for each in hook.bodies), DRAIN_SECONDS)
+            wait.until(lambda: any(entity_id == body["entity_id"] for body in hook.bodies), DRAIN_SECONDS)
             return {"listed after s": listed, "message after s": time.monotonic() - began}
 
         storm, probes = pool.submit(run.burst, STORM), []

@@ -73,7 +73,10 @@ RUNS: dict[str, Rules] = {
 def save(db: Store, documents: list[Document], kind: str = NAME) -> None:
     """Store rules at once, and have them in force."""
     if documents:
-        made = [{"_id": f"{kind}/{each['id']}", "kind": kind, "id": each["id"], "rule": each} for each in documents]
+        made = [
+            {"_id": f"{kind}/{document['id']}", "kind": kind, "id": document["id"], "rule": document}
+            for document in documents
+        ]
         db[rules.COLLECTION].insert_many(document | {"updated": datetime.now(UTC)} for document in made)
         db[rules.VERSIONS].update_one({"_id": kind}, {"$inc": {"version": 1}}, upsert=True)
 

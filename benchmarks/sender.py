@@ -156,7 +156,7 @@ def main() -> int:
                 print(table([small, large, {name: f"x {large[name] / small[name]:.1f}" for name in small}]))
             else:
                 print(table([wave(site, db, hook, service=f"wave{at}", count=count) for at in range(arguments.waves)]))
-        alarms = {each["alarm_id"] for each in hook.bodies}
+        alarms = {body["alarm_id"] for body in hook.bodies}
         expected = sum(arguments.backlog) if arguments.backlog else count * arguments.waves
         return 0 if len(alarms) == len(hook.bodies) == expected else 1
 

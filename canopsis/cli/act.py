@@ -186,6 +186,6 @@ def _print_result(task: Mapping[str, Any], args: argparse.Namespace) -> int:
         pending = f", {task['pending']} pending (task {task['task_id']})" if task["pending"] else ""
         total = counted(task["total"], "alarm")
         print_line(f"{args.action}: {total}, {task['applied']} changed, {task['failed']} failed{pending}")
-        for each in task["failures"][:_MAX_FAILURES_SHOWN]:
-            print_error(f"{each['alarm_id']}: {each['reason']}")
+        for failure in task["failures"][:_MAX_FAILURES_SHOWN]:
+            print_error(f"{failure['alarm_id']}: {failure['reason']}")
     return DONE if task["applied"] == task["total"] else NOT_DONE

@@ -150,7 +150,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     # argparse reads "-state:ok" as an option unless it has a leading space.
     given = [f" {each}" if _EXCLUDED.match(each) else each for each in (sys.argv[1:] if argv is None else argv)]
     args = parse.parse_args(given)
-    args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
+    args.words, args.sort = [word.strip() for word in args.words], args.sort and args.sort.strip()
     if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
         parse.error("give only one of --columns, --group-by and --steps")
     if args.alerts and (args.columns or args.group_by):
@@ -360,8 +360,8 @@ def render_groups(found: Mapping[str, Any], field: str) -> str:
     if not groups:
         return NONE
     rows = [
-        (STATES[each["state"]].upper(), each["count"], each["unhandled"], _cell(each["value"]) or "(none)")
-        for each in groups
+        (STATES[group["state"]].upper(), group["count"], group["unhandled"], _cell(group["value"]) or "(none)")
+        for group in groups
     ]
     return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_count_text(found, 'group')}"
 
@@ -372,7 +372,7 @@ def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[s
     if not alarms:
         return NONE
     lines = map(_with_worst_state, alarms) if "alarms" in found else alarms
-    text = table([each.upper() for each in columns], [_cells(alarm, now, columns) for alarm in lines])
+    text = table([column.upper() for column in columns], [_cells(alarm, now, columns) for alarm in lines])
     hides = found.get("alarms", 0) > found["total"]
     shown = (
         f"{_count_text(found, 'cause')}, {counted(found['alarms'], 'alarm')}" if hides else _count_text(found, "alarm")

@@ -23,7 +23,7 @@ canopsis availability web1/http --from 7d --down critical     warning and unknow
 canopsis availability web1/http --from 2026-03-01 --until 2026-04-01
 """
 
-_HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE", "NO DATA", "MEASURED")
+_HEADER = ("WHAT", "AVAILABLE", *(state.upper() for state in STATES), "MAINTENANCE", "NO DATA", "MEASURED")
 
 
 @command
@@ -35,7 +35,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         "to": args.until and times.past_moment(args.until, "--until", zone, now),
         "down": args.down and states(args.down),
     }
-    ids = [id_of(host, service or None) for host, _, service in (each.partition("/") for each in args.names)]
+    ids = [id_of(host, service or None) for host, _, service in (name.partition("/") for name in args.names)]
     found = [api.data("GET", f"{PREFIX}/availability", query=query | {"entity_id": each})[0] for each in ids]
     if args.json:
         show_json(found)

@@ -30,7 +30,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _values(api: Api, args: argparse.Namespace) -> int:
-    results = {each["id"]: each["result"] for each in pagination.pages(api, f"{PREFIX}/{KIND.path}", {}, 1000)}
+    results = {page["id"]: page["result"] for page in pagination.pages(api, f"{PREFIX}/{KIND.path}", {}, 1000)}
     if args.json:
         show_json(results)
     else:

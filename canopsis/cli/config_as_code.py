@@ -74,22 +74,22 @@ def _export(args: argparse.Namespace) -> int:
         write_export(_join_exports(kinds, is_json).encode())
         return DONE
     _save(_by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}, private=args.secrets)
-    print_line(f"{sum(each['count'] for each in kinds)} items written to {args.to}")
+    print_line(f"{sum(kind['count'] for kind in kinds)} items written to {args.to}")
     return DONE
 
 
 def _join_exports(kinds: Sequence[Mapping[str, Any]], is_json: bool) -> str:
     if is_json:
         return (
-            msgspec.json.format(msgspec.json.encode([item for each in kinds for item in each["items"]])).decode() + "\n"
+            msgspec.json.format(msgspec.json.encode([item for kind in kinds for item in kind["items"]])).decode() + "\n"
         )
-    return "".join(each["content"] for each in kinds)
+    return "".join(kind["content"] for kind in kinds)
 
 
 def _by_file(folder: Path, kinds: Sequence[Mapping[str, Any]]) -> dict[Path, str]:
     """Map each export file's path to its content. Empty exports are skipped, unless they replace an old file."""
     return {
-        folder / each["name"]: each["content"] for each in kinds if each["content"] or (folder / each["name"]).exists()
+        folder / kind["name"]: kind["content"] for kind in kinds if kind["content"] or (folder / kind["name"]).exists()
     }
 
 

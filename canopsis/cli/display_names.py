@@ -51,11 +51,11 @@ class DisplayNames:
     def _people(self) -> dict[str, str]:
         # A key with a team's scope cannot read contacts, but gets the names of the team.
         contacts = self._read_named("contacts") or self._read_named("on-call-people")
-        return {each[key]: each["name"] for key in ("id", "user") for each in contacts if each.get(key)}
+        return {contact[key]: contact["name"] for key in ("id", "user") for contact in contacts if contact.get(key)}
 
     def _read_named(self, path: str) -> list[Mapping[str, Any]]:
         try:
-            return [each for each in pages(self._api, f"{PREFIX}/{path}", {}, _PAGE_SIZE) if each.get("name")]
+            return [page for page in pages(self._api, f"{PREFIX}/{path}", {}, _PAGE_SIZE) if page.get("name")]
         except SiteError:
             # The key may lack the right. The list is still useful with ids.
             return []

@@ -42,7 +42,10 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
     """Run all checks, even if components are down. Return the diagnosis as a dict, and the status report."""
     first, host = [*free_disk.problems(prefix), *checks.check_configuration(prefix)], socket.gethostname()
     report = _status(prefix)
-    others = [*checks.check_supervisord(prefix), *(each for each in report.problems if not _is_duplicate(each, first))]
+    others = [
+        *checks.check_supervisord(prefix),
+        *(problem for problem in report.problems if not _is_duplicate(problem, first)),
+    ]
     servers = checks.check_servers(prefix)
     if report.api is None:
         # List unreachable servers first, because they explain why the API failed.
@@ -53,7 +56,7 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
     others += [*report.ahead, *checks.check_forecasts(prefix, time.time())]
     findings = diagnosis.order_by_cause(first=first, servers=servers, others=others, states=report.programs, host=host)
     state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])
-    return {"host": host, "state": state, "findings": [each.facts() for each in findings]}, report
+    return {"host": host, "state": state, "findings": [finding.facts() for finding in findings]}, report
 
 
 def _status(prefix: Prefix) -> HealthReport:
@@ -80,7 +83,7 @@ def render(found: Mapping[str, Any]) -> str:
 
 def _lines(number: int, finding: Mapping[str, Any]) -> Iterator[str]:
     yield f"{number}. [{finding['severity']}] {finding['where']}: {finding['what']}"
-    yield from (f"   so: {each}" for each in finding["effects"])
+    yield from (f"   so: {effect}" for effect in finding["effects"])
     if finding["advice"]:
         yield f"   {finding['advice']}"
     if finding["command"]:

@@ -266,7 +266,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
                 print_progress(f"skipped: {error}")
             if args.json:
                 outcomes += report["entities"]
-            elif lines := [_outcome(each) for each in report["entities"] if args.dry_run or each.get("reason")]:
+            elif lines := [_outcome(entity) for entity in report["entities"] if args.dry_run or entity.get("reason")]:
                 print_line("\n".join(lines))
     if args.json:
         show_json({"dry_run": args.dry_run, "counts": counts, "entities": outcomes, "skipped_count": skipped_count})
@@ -279,9 +279,9 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 def _outcome(found: Found) -> str:
     lines = [f"{_SIGNS[found['outcome']]} {found['id']} {found.get('reason', '')}".rstrip()]
-    for each in found.get("changes", ()):
-        before, after = (_quote(each[side]) for side in ("before", "after"))
-        lines.append(f"    {each['fact']}: {before} -> {after}")
+    for change in found.get("changes", ()):
+        before, after = (_quote(change[side]) for side in ("before", "after"))
+        lines.append(f"    {change['fact']}: {before} -> {after}")
     return "\n".join(lines)
 
 

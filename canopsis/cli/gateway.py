@@ -110,7 +110,7 @@ def _status(prefix: Prefix, args: argparse.Namespace) -> int:
     if not folder.exists():
         raise SiteError("no gateway has run on this host; set the variable gateway_networks to turn it on")
     totals = read_totals(folder)
-    waiting = sum(each.messages for each in spool.waiting_files(folder / spool.FOLDER))
+    waiting = sum(file.messages for file in spool.waiting_files(folder / spool.FOLDER))
     if args.json:
         show_json(msgspec.to_builtins(totals) | {"waiting": waiting})
         return DONE

@@ -134,7 +134,7 @@ def _list(api: Api, args: argparse.Namespace) -> None:
 
 
 def _declare(api: Api, args: argparse.Namespace) -> None:
-    alarm_ids = [alarm_named(api, each) for each in args.alarms]
+    alarm_ids = [alarm_named(api, alarm) for alarm in args.alarms]
     body = _encode_options(args, "title", "severity", "business_services", alarms=alarm_ids)
     [incident] = api.data("POST", _INCIDENTS, body)
     if args.json:

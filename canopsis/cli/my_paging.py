@@ -72,7 +72,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 def _changes(args: argparse.Namespace, channels: list[dict[str, Any]]) -> dict[str, Any]:
     changes = {name: getattr(args, name) for name in ("phone", "timezone") if getattr(args, name) is not None}
-    wanted = [each for each in channels if each["to"] != args.remove]
+    wanted = [channel for channel in channels if channel["to"] != args.remove]
     if args.remove and wanted == channels:
         raise InputError("--remove", args.remove, "an address that canopsis my-paging lists as a channel")
     if args.add:
@@ -91,7 +91,7 @@ def _print_contact(own: Mapping[str, Any]) -> None:
         conditions = ", ".join([*channel.get("states", []), *channel.get("hours", [])])
         print_line(f"{delay:<12}{channel['to']}" + (f" (only {conditions})" if conditions else ""))
     print_line(f"{'otherwise' if contact.get('channels') else 'at once':<12}{', '.join(contact['to'])}")
-    print_line(f"You can add: {', '.join(each['to'] for each in own['choices'])}")
+    print_line(f"You can add: {', '.join(choice['to'] for choice in own['choices'])}")
 
 
 def _print_devices(api: Api) -> None:

@@ -56,8 +56,14 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _paragraphs(found: Mapping[str, Any], now: float) -> Iterator[str]:
     rows = [
-        (STATES[each["state"]], each["name"], each["unhandled"], text_of(max(0, now - each["since"])), each["output"])
-        for each in found["problems"]
+        (
+            STATES[problem["state"]],
+            problem["name"],
+            problem["unhandled"],
+            text_of(max(0, now - problem["since"])),
+            problem["output"],
+        )
+        for problem in found["problems"]
     ]
     yield table(("STATE", "CAUSE", "UNHANDLED", "FOR", "OUTPUT"), rows) if rows else "no unhandled problem"
     if len(rows) == _MAX_PROBLEMS:
@@ -65,6 +71,6 @@ def _paragraphs(found: Mapping[str, Any], now: float) -> Iterator[str]:
     if duties := found.get("on_call"):
         yield table(("ROTA", "ON CALL"), ((x["rota"], x["first"]["name"] if x["first"] else "nobody") for x in duties))
     if windows := found.get("maintenance"):
-        yield "in maintenance: " + ", ".join(each.get("reason") or each["id"] for each in windows)
+        yield "in maintenance: " + ", ".join(window.get("reason") or window["id"] for window in windows)
     if left := [text for done in found.get("setup", ()) for step, text in _STEPS.items() if not done[step]]:
         yield f"left to set up (in the console: Settings > Set-up): {', '.join(left)}"

@@ -141,7 +141,7 @@ def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
     found = settings_of(prefix, args.url)
     return Site(
         lambda: [Api(each) for each in found],
-        lambda: [each.text() for each in collect_report(prefix).problems if each.is_fault],
+        lambda: [problem.text() for problem in collect_report(prefix).problems if problem.is_fault],
         delays_of(prefix, args.patience),
     )
 

@@ -35,7 +35,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(changes)
     elif is_report:
-        print_line(f"Recorded the change of {join_names([each['name'] for each in changes])}.")
+        print_line(f"Recorded the change of {join_names([change['name'] for change in changes])}.")
     elif not changes:
         print_line("No changes were reported.")
     else:

@@ -197,7 +197,7 @@ def _failure(failure: Mapping[str, Any]) -> str:
 
 def _apply(api: Api, args: argparse.Namespace) -> int:
     # Read all files first, so that an unreadable file changes nothing. If two rules share an id, the last one wins.
-    wanted = {(each.item.kind, each.item.id): each for each in with_secrets(items_in(args.files, args.kind))}
+    wanted = {(secret.item.kind, secret.item.id): secret for secret in with_secrets(items_in(args.files, args.kind))}
     order = kind_names()
     results: dict[str, tuple[bool, str]] = {}
     ordered = sorted(wanted.values(), key=lambda each: order.index(each.item.kind))
@@ -293,7 +293,7 @@ def rules_in(name: str, first: str = DEFAULT_RULE_KIND) -> Iterator[tuple[str, d
 
     ``first`` is the kind for rules that do not specify one.
     """
-    yield from (each.item for each in with_secrets(items_in([name], first)))
+    yield from (secret.item for secret in with_secrets(items_in([name], first)))
 
 
 def _json(document: object) -> bytes:

@@ -123,7 +123,7 @@ def _show_steps(api: Api, args: argparse.Namespace) -> int:
 
 def _take_step(api: Api, args: argparse.Namespace) -> int:
     alarm_id = id_of(api, args.alarm)
-    latest_runs = {each["id"]: each["run"] for each in _read_runbooks(api, alarm_id)}
+    latest_runs = {runbook["id"]: runbook["run"] for runbook in _read_runbooks(api, alarm_id)}
     if args.runbook not in latest_runs:
         raise InputError(
             "RUNBOOK", args.runbook, f"a runbook of this alarm ({', '.join(latest_runs) or 'it has none'})"

@@ -66,7 +66,7 @@ def collect_report(prefix: Prefix) -> HealthReport:
         problems += health.site_problems(status)
     if any(each.program == "rabbitmq-server" and each.ok for each in found):
         problems += [*_stuck_queues(prefix), *broker_cluster.problems(prefix, found)]
-    if any(each.is_fault for each in problems):
+    if any(problem.is_fault for problem in problems):
         problems += _log_problems(prefix, found, status)
     last = record.read(prefix)
     problems += last.problems(backup(prefix).every, time.time())

@@ -93,8 +93,8 @@ def _accept(api: Api, args: argparse.Namespace) -> int:
     chosen = next((each for each in (*found["suggestions"], *found["rejected"]) if each["id"] == args.id), None)
     if chosen is None:
         raise InputError.not_found("ID", args.id, "an id that canopsis suggestions list shows, with the same --days")
-    for each in chosen["requests"]:
-        api.data(each["method"], PREFIX + each["path"], msgspec.json.encode(each["body"]))
+    for request in chosen["requests"]:
+        api.data(request["method"], PREFIX + request["path"], msgspec.json.encode(request["body"]))
     print_line(f"accepted {args.id}")
     return DONE
 

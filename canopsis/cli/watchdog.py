@@ -122,7 +122,7 @@ def _resume(prefix: Prefix, _args: argparse.Namespace) -> int:
 
 
 def _run(prefix: Prefix, _args: argparse.Namespace) -> int:
-    if others := [each.pid for each in daemon.watchdogs(prefix) if each.pid != os.getpid()]:
+    if others := [watchdog.pid for watchdog in daemon.watchdogs(prefix) if watchdog.pid != os.getpid()]:
         raise SiteError(f"the watchdog is already running (pid {others[0]}); stop it first")
     log_format.write_to(sys.stdout, logging.WARNING)
     program.run(prefix, threading.Event())

@@ -62,9 +62,9 @@ def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str
     """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
     found: dict[str, dict[str, list[str]]] = {}
     with store_errors("reading notices"):
-        for each in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
-            owners = each["problem"].get("owners", []) if "problem" in each else each.get("names", [])
-            found.setdefault(each["under"], {})[each["_id"]] = owners
+        for document in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
+            owners = document["problem"].get("owners", []) if "problem" in document else document.get("names", [])
+            found.setdefault(document["under"], {})[document["_id"]] = owners
     return found
 
 

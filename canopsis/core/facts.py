@@ -81,7 +81,7 @@ def inherit_from_host(own: KnownEntity, host: KnownEntity) -> KnownEntity:
 def parent_host_names(entity_id: str, parents: Iterable[str]) -> tuple[str, ...]:
     """Convert an entity's parent ids to host names, omitting the host that a service belongs to."""
     host = host_of(entity_id)
-    return tuple(names_in(each)[1] for each in parents if each != host)
+    return tuple(names_in(parent)[1] for parent in parents if parent != host)
 
 
 def host_of(entity_id: str) -> str | None:
@@ -106,9 +106,9 @@ def info_of(value: object) -> Info | None:
 def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = ()) -> dict[str, Any]:
     """Return an entity's fields in the shape of an alarm, so that rule patterns can match it."""
     kind, first, second = names_in(entity_id)
-    sources = [(first, second)] if kind == "connector" else [names_in(each)[1:] for each in connectors]
+    sources = [(first, second)] if kind == "connector" else [names_in(connector)[1:] for connector in connectors]
     found: dict[str, Any] = {"entity_id": entity_id, "source_type": kind}
-    found |= {"connector": [each[0] for each in sources], "connector_name": [each[1] for each in sources]}
+    found |= {"connector": [source[0] for source in sources], "connector_name": [source[1] for source in sources]}
     names: Mapping[str, object] = {} if kind == "connector" else {"component": first, "resource": second}
     return found | dict(names) | fields_of(known) | {BUSINESS_SERVICES: [*known.business_services]}
 

@@ -287,7 +287,7 @@ class HealthFacts:
     lost: Sequence[LostFailure] = ()
 
     def of_process(self, name: str) -> list[Instance]:
-        return [each for each in self.instances or () if each.process == name]
+        return [instance for instance in self.instances or () if instance.process == name]
 
 
 def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
@@ -419,15 +419,15 @@ def _of_processes(facts: HealthFacts) -> Iterator[Problem]:
             continue
         if process.partitions:
             yield from _of_partitions(process, alive)
-    if not facts.chain and not any(each.alive for each in facts.instances or ()):
+    if not facts.chain and not any(instance.alive for instance in facts.instances or ()):
         yield Problem("down", "engines", "no engine process is running", "see: service amqp2engines status")
-    others = {each.process for each in facts.instances or ()} - set(names)
+    others = {instance.process for instance in facts.instances or ()} - set(names)
     for name in (*names, *sorted(others)):
         yield from _of_instances(facts.of_process(name))
 
 
 def _of_missing_engines(facts: HealthFacts) -> Iterator[Problem]:
-    reporting = [each for each in facts.instances or () if each.alive and each.engines]
+    reporting = [instance for instance in facts.instances or () if instance.alive and instance.engines]
     # A process that is down has its own problem, and may be the one that has the engine.
     if not facts.chain or {each.name for each in facts.chain} - {each.process for each in reporting}:
         return
@@ -452,32 +452,32 @@ def _of_partitions(process: Process, alive: Sequence[Instance]) -> Iterator[Prob
 
 
 def _of_instances(instances: Sequence[Instance]) -> Iterator[Problem]:
-    working = sum(each.running and each.restarts < RESTARTS for each in instances)
-    for each in instances:
-        bad: Severity = "degraded" if working or each.process == RUNNER else "down"
-        where, log = each.id.removeprefix("instance:"), f"see var/log/engines/ on {each.host}"
-        if each.restarts >= RESTARTS:
-            why = f", last error: {each.error}" if each.error else ""
-            what = f"keeps crashing: {each.restarts} starts in {RESTARTS_WITHIN / 60:.0f} minutes{why}"
+    working = sum(instance.running and instance.restarts < RESTARTS for instance in instances)
+    for instance in instances:
+        bad: Severity = "degraded" if working or instance.process == RUNNER else "down"
+        where, log = instance.id.removeprefix("instance:"), f"see var/log/engines/ on {instance.host}"
+        if instance.restarts >= RESTARTS:
+            why = f", last error: {instance.error}" if instance.error else ""
+            what = f"keeps crashing: {instance.restarts} starts in {RESTARTS_WITHIN / 60:.0f} minutes{why}"
             yield Problem(bad, where, what, log)
-        elif each.ended:
-            yield Problem(bad, where, f"ended: {each.error}", log)
-        elif each.alive and is_access_denied(each.state):
+        elif instance.ended:
+            yield Problem(bad, where, f"ended: {instance.error}", log)
+        elif instance.alive and is_access_denied(instance.state):
             # Waiting does not fix a wrong password, so this is a fault even just after the start.
-            server = "rabbitmq-server" if "ACCESS_REFUSED" in each.state else "mongodb"
-            yield Problem(bad, where, each.state, login_remedy(server, ["engines"]))
-        elif each.alive and each.state != _RUNNING:
-            severity: Severity = "starting" if each.young else bad
-            yield Problem(severity, where, each.state, "" if severity == "starting" else log)
-        if each.running and each.waited > MAX_EVENT_LAG:
-            what = f"the events that it handles now have waited {each.waited:.0f} s"
+            server = "rabbitmq-server" if "ACCESS_REFUSED" in instance.state else "mongodb"
+            yield Problem(bad, where, instance.state, login_remedy(server, ["engines"]))
+        elif instance.alive and instance.state != _RUNNING:
+            severity: Severity = "starting" if instance.young else bad
+            yield Problem(severity, where, instance.state, "" if severity == "starting" else log)
+        if instance.running and instance.waited > MAX_EVENT_LAG:
+            what = f"the events that it handles now have waited {instance.waited:.0f} s"
             yield Problem(
                 "degraded", where, what, "add instances or hosts for its engines, or send fewer events at once"
             )
-        if each.alive:
-            for engine, why in each.beats.items():
+        if instance.alive:
+            for engine, why in instance.beats.items():
                 yield Problem("degraded", where, f"the periodic task (beat) of {engine} fails: {why}", log)
-            for engine, skipped in each.skipped.items():
+            for engine, skipped in instance.skipped.items():
                 names = ", ".join([*skipped.items, *(["…"] if skipped.count > len(skipped.items) else [])])
                 count = "1 item that fails" if skipped.count == 1 else f"{skipped.count} items that fail"
                 yield Problem("warning", where, f"the periodic task (beat) of {engine} skips {count}: {names}", log)
@@ -485,9 +485,9 @@ def _of_instances(instances: Sequence[Instance]) -> Iterator[Problem]:
 
 def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
     silent: dict[str, list[Instance]] = {}
-    for each in instances:
-        if not each.alive and not each.ended:
-            silent.setdefault(each.host, []).append(each)
+    for instance in instances:
+        if not instance.alive and not instance.ended:
+            silent.setdefault(instance.host, []).append(instance)
     for host, gone in silent.items():
         names = ", ".join(each.id.removeprefix("instance:") for each in gone)
         age = min(each.age for each in gone)
@@ -505,7 +505,7 @@ def _of_queues(facts: HealthFacts) -> Iterator[Problem]:
             todo = "the engines create it when they start; do: service amqp2engines restart"
             yield Problem("down", f"queue {queue.name}", "does not exist: messages sent to it are lost", todo)
         elif readers and is_unread(queue):
-            severity: Severity = "starting" if any(each.young for each in readers) else "down"
+            severity: Severity = "starting" if any(reader.young for reader in readers) else "down"
             what = f"it has no consumer, {queue.messages} messages wait"
             yield Problem(severity, f"queue {queue.name}", what, "see var/log/engines/")
         if (queue.messages or 0) >= BACKLOG and queue.standing_for >= BACKLOG_FOR:

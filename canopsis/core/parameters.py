@@ -139,7 +139,7 @@ def offset_cursor(high: int) -> Parameter:
 
 
 def choice(description: str, names: Sequence[str]) -> Parameter:
-    known = {each: each for each in names}
+    known = {name: name for name in names}
     schema = {"type": "string", "enum": list(names)}
     return Parameter(description, ", ".join(names), lambda value, _now: _pick(known, value), schema)
 

@@ -173,16 +173,16 @@ def _kinds_at(struct: type[msgspec.Struct], steps: Sequence[tuple[str, str]]) ->
 
 def _names(struct: type[msgspec.Struct], path: str) -> dict[str, None]:
     kinds = _kinds_at(struct, STEPS.findall(path))
-    return {each.encode_name: None for kind in kinds if isinstance(kind, inspect.StructType) for each in kind.fields}
+    return {field.encode_name: None for kind in kinds if isinstance(kind, inspect.StructType) for field in kind.fields}
 
 
 def _extra(struct: type[msgspec.Struct], path: str) -> Mapping[str, Any]:
     """Return the msgspec ``extra`` metadata of the field at ``path``: its allowed values, and whether it is secret."""
     *before, (last, _) = STEPS.findall(path) or [("", "")]
     for kind in _kinds_at(struct, before):
-        for each in kind.fields if isinstance(kind, inspect.StructType) else ():
-            if each.encode_name == last and isinstance(each.type, inspect.Metadata):
-                return each.type.extra or {}
+        for field in kind.fields if isinstance(kind, inspect.StructType) else ():
+            if field.encode_name == last and isinstance(field.type, inspect.Metadata):
+                return field.type.extra or {}
     return {}
 
 

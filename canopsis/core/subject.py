@@ -38,12 +38,12 @@ FIELDS = (
     SubjectField("tags"),
 )
 
-ALL = tuple(each.name for each in FIELDS)
-NAMES = tuple(each.name for each in FIELDS if each.names)
-SOURCE_NAMES = tuple(each.name for each in FIELDS if each.names == "source")
-ENTITY_NAMES = tuple(each.name for each in FIELDS if each.names == "entity")
-REQUIRED = tuple(each.name for each in FIELDS if each.required)
-ALIASES = {each.alias: each.name for each in FIELDS if each.alias}
+ALL = tuple(field.name for field in FIELDS)
+NAMES = tuple(field.name for field in FIELDS if field.names)
+SOURCE_NAMES = tuple(field.name for field in FIELDS if field.names == "source")
+ENTITY_NAMES = tuple(field.name for field in FIELDS if field.names == "entity")
+REQUIRED = tuple(field.name for field in FIELDS if field.required)
+ALIASES = {field.alias: field.name for field in FIELDS if field.alias}
 
 
 def names_of(subject: object) -> dict[str, Any]:

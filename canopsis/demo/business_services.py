@@ -65,7 +65,7 @@ _DEFINITIONS: list[Document] = [
     {"id": "demo-archive", "name": "Archive", "members": [{"entity": f"{HOST_IN_MAINTENANCE}/disk"}], "sla": _sla(99)},
 ]
 
-SERVICES = [parse(BusinessService, each) for each in _DEFINITIONS]
+SERVICES = [parse(BusinessService, definition) for definition in _DEFINITIONS]
 
 
 def configuration() -> list[Document]:
@@ -73,20 +73,20 @@ def configuration() -> list[Document]:
     load = {"id": METRIC, "description": "The mean load of the web servers", "formula": "avg(load)", "window": "1d"}
     inputs = [{"name": "load", "metric": "load"} | _all("web", "load")]
     return [
-        *({"kind": business_service.KIND.name} | each for each in _DEFINITIONS),
+        *({"kind": business_service.KIND.name} | definition for definition in _DEFINITIONS),
         {"kind": "status-page", "id": STATUS_PAGE, **status_page.SETTINGS},
         {"kind": computed_metric.KIND.name, **load, "inputs": inputs, "warning": 8, "when_missing": "ok"},
     ]
 
 
 def entity_ids() -> list[str]:
-    own = [each.entity_id + suffix for each in SERVICES for suffix in ("", BUDGET_SUFFIX)]
+    own = [service.entity_id + suffix for service in SERVICES for suffix in ("", BUDGET_SUFFIX)]
     return [*own, computed_metric.entity_of(METRIC)]
 
 
 def sample_alarms(now: float) -> Iterator[Alarm]:
     """Yield an example alarm in each non-OK state for each of the demo's business services and its computed metric."""
-    names = [(business_service.SOURCE, each.id, each.team) for each in SERVICES]
+    names = [(business_service.SOURCE, service.id, service.team) for service in SERVICES]
     for source, name, team in [*names, (computed_metric.SOURCE, METRIC, "")]:
         for state in (1, 2, 3):
             event = normalise(source | {"resource": name, "state": state, "event_id": name}, now)
@@ -113,12 +113,12 @@ def membership() -> dict[str, list[str]]:
 
 def with_membership(alarms: Sequence[Alarm]) -> list[Alarm]:
     of_entity = membership()
-    return [structs.replace(each, business_services=of_entity.get(each.entity_id)) for each in alarms]
+    return [structs.replace(alarm, business_services=of_entity.get(alarm.entity_id)) for alarm in alarms]
 
 
 def late_outage(now: float) -> tuple[str, Proposal]:
     """Return a business service, and an outage of yesterday evening whose events arrived after midnight."""
-    [archive] = (each for each in SERVICES if each.id == "demo-archive")
+    [archive] = (service for service in SERVICES if service.id == "demo-archive")
     start = archive.terms.midnight(now) - 1200
     output = f"Archive is critical (0 of 1 members OK, needs all): {HOST_IN_MAINTENANCE}/disk is critical."
     return archive.id, Proposal(start=start, stop=start + 480, counts_as="down", recorded_as="up", output=output)

@@ -30,10 +30,12 @@ class Leftovers(NamedTuple):
 
 
 def find_leftovers(db: Store, record: DemoRecord) -> Leftovers:
-    check_ids = {each for each in record.entity_ids if each.startswith(_CHECK_PREFIXES)}
-    labels = {entity_label(each) for each in check_ids}
+    check_ids = {entity_id for entity_id in record.entity_ids if entity_id.startswith(_CHECK_PREFIXES)}
+    labels = {entity_label(check_id) for check_id in check_ids}
     suggested = {_strip_hash(suggestion_id(kind, label, "")) for kind in get_args(SuggestionKind) for label in labels}
-    found = Leftovers([], [each for each in suggestions.rejections(db) if _strip_hash(each) in suggested], [])
+    found = Leftovers(
+        [], [rejection for rejection in suggestions.rejections(db) if _strip_hash(rejection) in suggested], []
+    )
     for kind in kinds():
         for item_id, item in rules.of_kind(db, kind, 0).items():
             texts = set(_find_texts(rules.without_metadata(item)))
@@ -48,7 +50,7 @@ def find_leftovers(db: Store, record: DemoRecord) -> Leftovers:
 
 def _covers_more(item: dict[str, object], other_texts: Collection[str]) -> bool:
     """Return whether a suggested rule may also concern real hosts: it names one, or the user has edited it."""
-    return item["rev"] != 1 or any(each.startswith(_CHECK_PREFIXES) for each in other_texts)
+    return item["rev"] != 1 or any(text.startswith(_CHECK_PREFIXES) for text in other_texts)
 
 
 def _strip_hash(suggestion: str) -> str:

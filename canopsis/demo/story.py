@@ -41,9 +41,11 @@ _TODAY = (
 def past_alarms(now: float) -> list[Alarm]:
     """Return the resolved alarms of the last weeks, as the alarm engine would have stored them."""
     habits = list(_habits(now))
-    with_habit = {each.entity_id for each in habits}
+    with_habit = {habit.entity_id for habit in habits}
     storms = list(_past_storms(now))
-    others = [each for each in _random_alarms(now) if each.entity_id not in with_habit and not _overlaps(each, storms)]
+    others = [
+        alarm for alarm in _random_alarms(now) if alarm.entity_id not in with_habit and not _overlaps(alarm, storms)
+    ]
     return [*habits, *storms, *others]
 
 
@@ -64,7 +66,7 @@ def _past_storms(now: float) -> Iterator[Alarm]:
 
 
 def _overlaps(alarm: Alarm, others: list[Alarm]) -> bool:
-    same_check = (each for each in others if each.entity_id == alarm.entity_id)
+    same_check = (other for other in others if other.entity_id == alarm.entity_id)
     return any(each.created <= (alarm.resolved or 0) and alarm.created <= (each.resolved or 0) for each in same_check)
 
 
@@ -177,6 +179,6 @@ def ordinary_day(now: float) -> list[Document]:
 def storm() -> list[list[Document]]:
     """Return the events of the demo's alarm storm, in waves: a switch fails, then its hosts, then their services."""
     behind = [host for host in HOSTS.values() if host.parent == company.STORM_SWITCH]
-    services = [host.check(each, 2, output="Connection timed out") for host in behind for each in host.services]
+    services = [host.check(service, 2, output="Connection timed out") for host in behind for service in host.services]
     hosts = [host.check(PING, 2) for host in behind]
     return [[HOSTS[company.STORM_SWITCH].check(PING, 2)], hosts, services[::2], services[1::2]]

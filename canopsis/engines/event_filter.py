@@ -121,7 +121,7 @@ def _prefilter_of(filters: Filters) -> Prefilter | None:
     """
     if not filters.fields.intersection(FACTS):
         return None
-    found = Prefilter([each.rule.pattern for each in filters.rules], _ENTITY_FIELDS)
+    found = Prefilter([rule.rule.pattern for rule in filters.rules], _ENTITY_FIELDS)
     return None if found.other_fields.intersection(FACTS) else found
 
 

@@ -89,9 +89,9 @@ def _dead(document: Mapping[str, Any], why: str) -> RejectedMessage:
 
 
 def _move_events(documents: Sequence[Document], effects: Effects, ctx: Context) -> None:
-    known = ctx.ask(event_log.contents, [(each["_id"], each.get("timestamp", 0.0)) for each in documents])
-    new = [each for each in documents if each["_id"] not in known]
+    known = ctx.ask(event_log.contents, [(document["_id"], document.get("timestamp", 0.0)) for document in documents])
+    new = [document for document in documents if document["_id"] not in known]
     read, unreadable = legacy_log.read(new)
     effects.write[event_log.COLLECTION] = [*legacy_log.inserts(read)]
-    effects.write[legacy_log.EVENTS] = [Delete(each["_id"]) for each in documents]
+    effects.write[legacy_log.EVENTS] = [Delete(document["_id"]) for document in documents]
     effects.dead += [_dead(each, why) for each, why in unreadable]

@@ -94,10 +94,10 @@ def _feed_entries(changes: list[AlarmChange], alerts: Sequence[Alert], rules: Ru
             group_alarm_ids |= {change.alarm_id, alert["cause"]["alarm_id"]}
         else:
             others.append(change)
-    if not followers or any(each.alarm_id in group_alarm_ids and not each.opened_on for each in others):
+    if not followers or any(other.alarm_id in group_alarm_ids and not other.opened_on for other in others):
         return [change_feed.insert_entry(change_feed.NOTICES, changes, ctx.new_id(), ctx.now)]
 
-    rule_ids = {rule_id for each in followers for rule_id in each.matching or ()}
+    rule_ids = {rule_id for follower in followers for rule_id in follower.matching or ()}
     due_in = min((rule.act.after for rule in rules.rules if rule.rule.id in rule_ids), default=0.0)
     last = alarm_changes.insert_followers(
         followers, group_alarm_ids=group_alarm_ids, due_in=due_in, new_id=ctx.new_id(), now=ctx.now

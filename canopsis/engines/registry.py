@@ -23,7 +23,7 @@ def discover_engines() -> LoadedExtensions[Manifest]:
 def builtin_engines() -> dict[str, Manifest]:
     """Return the manifests of the built-in engines, by name."""
     modules = (import_module(f"{_PACKAGE}.{name}") for name in _declaring_modules())
-    return {each.MANIFEST.name: each.MANIFEST for each in modules if hasattr(each, "MANIFEST")}
+    return {module.MANIFEST.name: module.MANIFEST for module in modules if hasattr(module, "MANIFEST")}
 
 
 def _declaring_modules() -> list[str]:

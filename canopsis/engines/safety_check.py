@@ -86,11 +86,15 @@ class SafetyCheck:
             listed, overdue_ids = _update_entries(
                 missed, stored=stored, progress=progress, sender_started_at=started_at
             )
-            outbox = self._queue_summary([listed[each] for each in overdue_ids], now, ctx) if overdue_ids else []
+            outbox = (
+                self._queue_summary([listed[overdue_id] for overdue_id in overdue_ids], now, ctx) if overdue_ids else []
+            )
             # Without a fallback the alarms stay unreported, so that one which is added later gets them.
             if outbox:
                 progress = structs.replace(progress, last_summary_at=now)
-                listed |= {each: structs.replace(listed[each], reported_at=now) for each in overdue_ids}
+                listed |= {
+                    overdue_id: structs.replace(listed[overdue_id], reported_at=now) for overdue_id in overdue_ids
+                }
 
         awaiting_turn = {each.alarm_id for each in in_doubt}.difference(examined)
         gone = [each for each in stored.values() if each.id not in listed and each.alarm_id not in awaiting_turn]
@@ -110,14 +114,16 @@ class SafetyCheck:
     def _find_alarms_in_doubt(self, now: float, ctx: Context) -> list[Candidate]:
         """Return the critical alarms that may have gone unnotified, because the cache has no delivery for them."""
         candidates = ctx.ask(safety_check.find_candidates, now)
-        cause_ids = {each.cause_id for each in candidates if each.cause_id}
+        cause_ids = {candidate.cause_id for candidate in candidates if candidate.cause_id}
         causes = ctx.ask(alarms.open_with_fields, cause_ids, ["entity_id"]) if cause_ids else []
-        cause_entities = {each["_id"]: str(each.get("entity_id")) for each in causes}
+        cause_entities = {cause["_id"]: str(cause.get("entity_id")) for cause in causes}
 
-        entity_ids = {*cause_entities.values(), *(each.entity_id for each in candidates)}
+        entity_ids = {*cause_entities.values(), *(candidate.entity_id for candidate in candidates)}
         self._delivered_at = {key: at for key, at in self._delivered_at.items() if key[0] in entity_ids}
         return [
-            each for each in candidates if not _was_named(each, self._delivered_at, cause_entities.get(each.cause_id))
+            candidate
+            for candidate in candidates
+            if not _was_named(candidate, self._delivered_at, cause_entities.get(candidate.cause_id))
         ]
 
     def _choose_examined(
@@ -161,7 +167,7 @@ class SafetyCheck:
         causes = ctx.ask(alarms.by_ids, sorted({each.cause.alarm_id for each in examined if each.cause is not None}))
         entity_ids = {each.entity_id for each in (*examined, *causes)}
         self._delivered_at |= ctx.ask(safety_check.read_last_deliveries, entity_ids)
-        causes_by_id = {each.id: each for each in causes}
+        causes_by_id = {cause.id: cause for cause in causes}
         return find_missed_alarms(examined, causes=causes_by_id, delivered_at=self._delivered_at, now=now)
 
     def _diagnose(self, missed: Sequence[MissedAlarm], now: float, ctx: Context) -> dict[str, Diagnosis]:

@@ -29,7 +29,7 @@ _site_secrets: list[str] = []
 def set_site_secrets(secrets: Iterable[str]) -> None:
     """Mask these secrets of this host's files in all output, because a playbook can read them."""
     # Skip playbook values that only look like secrets, as in "update_password: always" or "password: {{ name }}".
-    _site_secrets[:] = [each for each in secrets if len(each) >= _MIN_SITE_SECRET_LENGTH and "{{" not in each]
+    _site_secrets[:] = [secret for secret in secrets if len(secret) >= _MIN_SITE_SECRET_LENGTH and "{{" not in secret]
 
 
 def clean_output(text: str, settings: Settings, secrets: Iterable[str]) -> str:

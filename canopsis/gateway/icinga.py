@@ -42,7 +42,7 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
     tracker = IcingaTracker(name, session.load(IcingaState))
 
     def store(events: Iterable[Event]) -> None:
-        session.store("event", [{"event": each} for each in events], tracker.state)
+        session.store("event", [{"event": event} for event in events], tracker.state)
 
     # Icinga 2.13 requires the name of a queue.
     query = urlencode({"queue": f"canopsis-{session.gateway}-{name}", "types": STREAM_TYPES}, doseq=True)
@@ -51,7 +51,7 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
         store(_compare(settings, tracker, session.section))
         while receiver.is_alive() or lines:
             changes = [json.loads(lines.popleft().decode(errors="replace")) for _ in range(len(lines))]
-            store(event for each in changes for event in tracker.apply(each, time.time()))
+            store(event for change in changes for event in tracker.apply(change, time.time()))
             if session.stop.wait(0 if changes else _IDLE_SECONDS):
                 return
     raise ReaderError("Icinga closed the event stream; the gateway will reconnect")

@@ -156,7 +156,7 @@ def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: Reader
     status, parts = client.uid("FETCH", str(uid), f"(INTERNALDATE BODY.PEEK[]<0.{mail.MAX_BYTES}>)")
     if status != "OK":
         raise ReaderError(f"the mail with the UID {uid} cannot be fetched: {parts}; check the mail server's log")
-    content = next((each[1] for each in parts if isinstance(each, tuple)), None)
+    content = next((part[1] for part in parts if isinstance(part, tuple)), None)
     if content is None:
         return None
     try:
@@ -165,7 +165,7 @@ def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: Reader
         session.intake.drop("mail", error.reason, session.host)
         return None
     # After a crash, the mail can be fetched again, and must then have the same id.
-    arrived = imaplib.Internaldate2tuple(b" ".join(each[0] if isinstance(each, tuple) else each for each in parts))
+    arrived = imaplib.Internaldate2tuple(b" ".join(part[0] if isinstance(part, tuple) else part for part in parts))
     digest = blake2b(f"{session.section} {state.uid_validity} {uid}".encode()).digest()
     return {"id": derived_id(max(time.mktime(arrived), 0) if arrived else 0, digest)} | message
 

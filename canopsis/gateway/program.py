@@ -72,7 +72,7 @@ async def _serve(settings: GatewaySettings, folder: Path, connect: Callable[[], 
     threads = [forwarder, *_start_readers(settings, folder, intake, is_stopped)]
     _LOG.info("the gateway %s is running", settings.name)
 
-    while not stop.is_set() and all(each.is_alive() for each in threads) and not writer.done():
+    while not stop.is_set() and all(thread.is_alive() for thread in threads) and not writer.done():
         with suppress(TimeoutError):
             await asyncio.wait_for(stop.wait(), _SAVE_SECONDS)
         for listener in listeners:

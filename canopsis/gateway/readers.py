@@ -115,10 +115,10 @@ class ReaderSession:
 
     def _spool(self, kind: str, messages: Sequence[Message]) -> bool:
         async def add() -> bool:
-            batches = {self.intake.add(kind, each, self.host, time.time()) for each in messages}
+            batches = {self.intake.add(kind, message, self.host, time.time()) for message in messages}
             # The futures are shared with other senders. Unlike gather, wait does not cancel them.
             await asyncio.wait(batches)
-            return all(each.result() for each in batches)
+            return all(batch.result() for batch in batches)
 
         return asyncio.run_coroutine_threadsafe(add(), self.loop).result()
 

@@ -53,7 +53,7 @@ class MessageSpool:
         self._folder = folder
         self._max_bytes = max_bytes
         self._files = deque(waiting_files(folder))
-        self._size = sum(each.size for each in self._files)
+        self._size = sum(file.size for file in self._files)
         self._newest = self._files[-1].path if self._files else None
         self._changed = threading.Condition()
 
@@ -79,11 +79,11 @@ class MessageSpool:
         with self._changed:
             self._changed.wait_for(lambda: self._files, timeout)
             found: list[SpoolFile] = []
-            for each in self._files:
-                max_messages, max_bytes = max_messages - each.messages, max_bytes - each.size
+            for file in self._files:
+                max_messages, max_bytes = max_messages - file.messages, max_bytes - file.size
                 if found and min(max_messages, max_bytes) < 0:
                     break
-                found.append(each)
+                found.append(file)
             return found
 
     def remove(self, files: Sequence[SpoolFile]) -> None:
@@ -91,8 +91,8 @@ class MessageSpool:
         with self._changed:
             for _ in files:
                 self._size -= self._files.popleft().size
-        for each in files:
-            each.path.unlink(missing_ok=True)
+        for file in files:
+            file.path.unlink(missing_ok=True)
 
     def set_aside(self, message: bytes) -> Path:
         """Keep a rejected message, in a file that is sent again if an operator moves it back into the spool."""

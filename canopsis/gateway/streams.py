@@ -76,7 +76,7 @@ class MailHandler:
     def __init__(self, intake: Intake, addresses: Collection[str]) -> None:
         self.intake = intake
         self.connections = 0
-        self._addresses = {each.lower() for each in addresses}
+        self._addresses = {address.lower() for address in addresses}
 
     async def handle_RCPT(  # noqa: N802 - the name is aiosmtpd's
         self, server: MailConnection, _session: Session, envelope: Envelope, address: str, _options: list[str]

@@ -25,5 +25,5 @@ def read(name: str, settings: ZabbixReaderSettings, session: ReaderSession) -> N
         started = time.monotonic()
         changes, state = poll(api, state)
         pause = min(_PAUSE_FACTOR * (time.monotonic() - started), _MAX_PAUSE)
-        session.store("zabbix", [each | {"server": name} for each in changes], state)
+        session.store("zabbix", [change | {"server": name} for change in changes], state)
         session.stop.wait(max(settings.interval, pause))

@@ -35,12 +35,12 @@ class HealthReport:
     @property
     def ahead(self) -> list[Problem]:
         """Warnings about resources that will run out, soonest first. They never make the site count as unhealthy."""
-        return [each.problem() for each in self.forecasts if each.state != "ok"]
+        return [forecast.problem() for forecast in self.forecasts if forecast.state != "ok"]
 
     @property
     def healthy(self) -> bool:
         """Whether the site has no problems other than warnings."""
-        return not any(each.is_fault for each in self.problems)
+        return not any(problem.is_fault for problem in self.problems)
 
     @property
     def state(self) -> str:
@@ -66,7 +66,7 @@ class HealthReport:
 
 def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for the ``wanted`` services that are not running on this host."""
-    not_running = [each for each in programs if not each.ok and _service(each) in wanted]
+    not_running = [program for program in programs if not program.ok and _service(program) in wanted]
     down = [each for each in not_running if each.state not in _UP]
     several = len({_service(each) for each in down}) > 1
     if several:
@@ -79,7 +79,7 @@ def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) ->
             yield Problem("starting", each.program, description)
         elif not several:
             yield Problem("degraded", each.program, description, f"do: service {_service(each)} start")
-    installed = services(each.program for each in programs)
+    installed = services(program.program for program in programs)
     for name in wanted:
         if name not in installed:
             yield Problem("degraded", name, "has no program file", "site.yml writes it")
@@ -87,8 +87,8 @@ def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) ->
 
 def site_problems(status: Facts) -> list[Problem]:
     return [
-        Problem(_severity(each), str(each.get("where")), str(each.get("what")), str(each.get("todo", "")))
-        for each in status.get("problems", ())
+        Problem(_severity(problem), str(problem.get("where")), str(problem.get("what")), str(problem.get("todo", "")))
+        for problem in status.get("problems", ())
     ]
 
 
@@ -109,16 +109,21 @@ def stuck_queue_problems(queues: Sequence[Facts]) -> Iterator[Problem]:
 
 def failing_programs(programs: Sequence[ProgramState], status: Facts | None, host: str) -> list[str]:
     """Return the names of local programs that have exited, and of engine processes that run but are unhealthy."""
-    names = [each.program for each in programs if each.state in ("BACKOFF", "FATAL", "EXITED")]
+    names = [program.program for program in programs if program.state in ("BACKOFF", "FATAL", "EXITED")]
     if status is None:
         return names
     working = {
-        program_of(each)
-        for each in status.get("engines", ())
-        if each.get("host") == host and each.get("alive") and each.get("state") == "running" and not _has_error(each)
+        program_of(engine)
+        for engine in status.get("engines", ())
+        if engine.get("host") == host
+        and engine.get("alive")
+        and engine.get("state") == "running"
+        and not _has_error(engine)
     }
     return names + [
-        each.program for each in programs if each.ok and _service(each) == ENGINES and each.program not in working
+        program.program
+        for program in programs
+        if program.ok and _service(program) == ENGINES and program.program not in working
     ]
 
 

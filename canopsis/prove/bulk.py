@@ -85,7 +85,7 @@ def submit(call: Caller, asked: BulkRequest) -> str:
         return f"task {wanted.task_id} was refused: {response.problem()}"
     task = response.json()["data"][0]
     asked.author = str(task["author"])
-    asked.refused = {each["alarm_id"] for each in task["failures"] if not each["event_id"]}
+    asked.refused = {failure["alarm_id"] for failure in task["failures"] if not failure["event_id"]}
     return ""
 
 
@@ -95,7 +95,7 @@ def complete(events: Sequence[Event], logged: Sequence[Fields]) -> list[Event]:
     An event that is marked ``optional`` is left out if the site never logged it.
     """
     times = {str(each["_id"]): each["timestamp"] for each in logged}
-    stamped = [{"timestamp": times.get(each["event_id"]), **each} for each in events]
+    stamped = [{"timestamp": times.get(event["event_id"]), **event} for event in events]
     return [each for each in stamped if each["timestamp"] is not None or not each.get("optional")]
 
 

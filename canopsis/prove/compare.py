@@ -43,7 +43,7 @@ class Differences:
         return any(getattr(self, name) for name in COUNTS)
 
 
-COUNTS = tuple(each.name for each in fields(Differences) if each.name not in ("texts", "for_good"))
+COUNTS = tuple(field.name for field in fields(Differences) if field.name not in ("texts", "for_good"))
 
 
 def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Fields]) -> Differences:
@@ -84,10 +84,10 @@ def compare_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) ->
     """Check that the logged outcome of each operator action (applied or not) matches the model."""
     actions = [each for each in logged if each["_id"] in model.counted and each["event_type"] in ACTION_HANDLERS]
     texts = [
-        f"{entity_id}: outcome of event {each['_id']} is {each.get('outcome')!r}, it "
-        f"{'changed' if each['_id'] in model.applied else 'did not change'} the alarm"
-        for each in actions
-        if (each.get("outcome") == APPLIED) != (each["_id"] in model.applied)
+        f"{entity_id}: outcome of event {action['_id']} is {action.get('outcome')!r}, it "
+        f"{'changed' if action['_id'] in model.applied else 'did not change'} the alarm"
+        for action in actions
+        if (action.get("outcome") == APPLIED) != (action["_id"] in model.applied)
     ]
     return Differences(wrong=len(texts), texts=tuple(texts)[:_LIMIT])
 

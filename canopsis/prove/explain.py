@@ -59,7 +59,7 @@ def explain(events: Iterable[Fields], seen: Sequence[Alarm], delays: Delays) -> 
     steps = Entity(tuple(seen)).steps
     candidates = [Entity(ids=tuple(alarm.id for alarm in seen))]
     for event in events:
-        tried = [each.take(event) for each in _with_timer_steps(candidates, steps, delays)]
+        tried = [step.take(event) for step in _with_timer_steps(candidates, steps, delays)]
         candidates = list(dict.fromkeys(each for each in tried if each.steps == steps[: len(each.steps)])) or tried[:1]
     found = _with_timer_steps(candidates, steps, delays)
     # Candidates can differ in changes that add no step, such as a new output before or after the resolve.
@@ -78,8 +78,8 @@ def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, S
     A timer resolves an alarm or ends a snooze. It is applied only if it is next in the observed history, ``steps``.
     """
     found = []
-    for each in candidates:
-        after: Entity | None = each
+    for candidate in candidates:
+        after: Entity | None = candidate
         while after is not None:
             found.append(after)
             after = _apply_timer_step(after, steps, delays)

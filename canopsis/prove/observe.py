@@ -42,7 +42,7 @@ def _alarm(found: Mapping[str, Any]) -> Alarm:
         lock=_mark(found["state_lock"]),
         last_comment=_mark(found["last_comment"]),
         ticket=_build_tuple(Ticket, found["ticket"]) if found["ticket"] else None,
-        tickets=tuple(_build_tuple(Ticket, each) for each in found["tickets"]),
+        tickets=tuple(_build_tuple(Ticket, ticket) for ticket in found["tickets"]),
         count=Count(found["events_count"], found["events_count"]),
         steps=tuple(_build_tuple(Step, step) for step in found["steps"]),
         id=found["_id"],

@@ -134,7 +134,7 @@ class Proof:
     def end(self) -> list[str]:
         """Undo all faults, clear the test alarms and wait for the site to recover. Return the remaining problems."""
         self._stop.set()
-        wrong = [text for each in self._strikes for text in _undo(each)]
+        wrong = [text for strike in self._strikes for text in _undo(strike)]
         if not self._options.keep:
             wrong += [text for round_data in self._rounds[-1:] for text in self._close(round_data)]
         until(lambda: not self._problems(), self._options.patience + _CRASH_REPORT_SECONDS)
@@ -171,8 +171,8 @@ class Proof:
     def _result(self, number: int, injected: str, seconds: float, round_data: _RoundData, wrong: Differences) -> Round:
         tallies = [sender.tally for sender in round_data.senders]
         wrong = reduce(add, map(_rejections, tallies), wrong)
-        sent, retries = sum(each.sent for each in tallies), sum(each.retries for each in tallies)
-        return Round(number + 1, injected, sent, retries, max(each.outage for each in tallies), seconds, wrong)
+        sent, retries = sum(tally.sent for tally in tallies), sum(tally.retries for tally in tallies)
+        return Round(number + 1, injected, sent, retries, max(tally.outage for tally in tallies), seconds, wrong)
 
     def _sender(self, scripts: Sequence[Script]) -> Sender:
         return Sender(scripts, caller(self._site.apis()), self._stop, patience=self._options.patience)
@@ -199,14 +199,14 @@ class Proof:
     def _strike(self, group: StrikeGroup) -> Iterator[str]:
         self._stop.wait(group.after)
         try:
-            for each in group.strikes:
-                done = each.begin()
-                yield f"{each.name}{f' {group.lasting:.1f} s' if each.lasts else ''}{'' if done else ' (was down)'}"
-            if any(each.lasts for each in group.strikes):
+            for strike in group.strikes:
+                done = strike.begin()
+                yield f"{strike.name}{f' {group.lasting:.1f} s' if strike.lasts else ''}{'' if done else ' (was down)'}"
+            if any(strike.lasts for strike in group.strikes):
                 self._stop.wait(group.lasting)
         finally:
-            for each in group.strikes:
-                each.end()
+            for strike in group.strikes:
+                strike.end()
 
     def _compare(self, round_data: _RoundData, patience: float) -> Differences:
         """Wait up to ``patience`` seconds for the site to match the model, and return the remaining mismatches."""
@@ -251,7 +251,7 @@ def _stop_on_error(stop: threading.Event) -> Iterator[None]:
 
 
 def _describe_strikes(volleys: Sequence[StrikeGroup]) -> str:
-    return ", then ".join(" and ".join(each.name for each in group.strikes) for group in volleys) or "no strike"
+    return ", then ".join(" and ".join(strike.name for strike in group.strikes) for group in volleys) or "no strike"
 
 
 def _undo(strike: Strike) -> Iterator[str]:

@@ -199,4 +199,4 @@ def _accepted_ids(response: ApiResponse, events: Sequence[Event]) -> set[str]:
     if response.status != HTTPStatus.MULTI_STATUS:
         return set()
     results: list[dict[str, Any]] = response.json()["data"]
-    return {str(each["event_id"]) for each in results if each.get("status") == "accepted"}
+    return {str(result["event_id"]) for result in results if result.get("status") == "accepted"}

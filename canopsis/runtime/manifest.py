@@ -119,7 +119,7 @@ def placed(manifests: Iterable[Manifest]) -> list[tuple[Manifest, tuple[str, ...
 
     Manifests without a position are skipped. Raises ConfigError if the positions contradict each other.
     """
-    own = {each.name: (each, each.place) for each in manifests if each.place is not None}
+    own = {manifest.name: (manifest, manifest.place) for manifest in manifests if manifest.place is not None}
     sequence = {name for name, (_, place) in own.items() if place.next is None}
     before: dict[str, set[str]] = {name: set(own[name][1].after) & sequence for name in sorted(sequence)}
     for name in sequence:

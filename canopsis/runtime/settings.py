@@ -109,8 +109,8 @@ class ChainSettings:
         from canopsis.transport.topology import site_topology  # noqa: PLC0415 - `service` must not load kombu
 
         entries = [registry[name] for name in self.entries(process, registry)]
-        raw = {each.name: each.binding for each in entries if each.input == "raw"}
-        return site_topology(raw, [each.name for each in entries if each.input == "events"], self.partitions).queues
+        raw = {entry.name: entry.binding for entry in entries if entry.input == "raw"}
+        return site_topology(raw, [entry.name for entry in entries if entry.input == "events"], self.partitions).queues
 
     def check(self, registry: Registry, broken: Mapping[str, str] | None = None) -> None:
         """Validate the chain and engine options. Raises ConfigError. ``broken`` has the load errors of extensions."""

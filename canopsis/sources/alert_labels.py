@@ -58,11 +58,11 @@ def resource_of(labels: Labels, wanted: Sequence[str] = ()) -> str:
     component = component_of(labels)
     is_exporter_pod = labels.get("container") == labels.get("job") and labels.get("pod") != component
     left_out = _NON_IDENTIFYING | _POD_LABELS if is_exporter_pod else _NON_IDENTIFYING
-    others = [each for each in sorted(labels) if each not in left_out and not each.startswith("__")]
-    resource = _join_parts(name, *(labels[each] for each in others if _host_of(labels[each]) != component))
+    others = [label for label in sorted(labels) if label not in left_out and not label.startswith("__")]
+    resource = _join_parts(name, *(labels[other] for other in others if _host_of(labels[other]) != component))
     if len(resource.encode()) <= MAX_RESOURCE_BYTES:
         return resource
-    digest = fingerprint_of({each: labels[each] for each in others})
+    digest = fingerprint_of({other: labels[other] for other in others})
     return f"{resource.encode()[: MAX_RESOURCE_BYTES - len(digest) - 2].decode(errors='ignore')}…{digest}"
 
 

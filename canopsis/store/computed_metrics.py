@@ -50,7 +50,7 @@ def _values(
             [entity_id_of(given.entity)] if given.entity else coverage.matching_entities(db, given.pattern, deadline)
         )
         keys = [{"e": each, "m": given.metric} for each in entity_ids if each != metric.entity_id]
-        with_metric = [each["_id"]["e"] for each in db[metrics.NAMES].find({"_id": {"$in": keys}}, ["_id"])]
+        with_metric = [document["_id"]["e"] for document in db[metrics.NAMES].find({"_id": {"$in": keys}}, ["_id"])]
     if len(with_metric) > MAX_SERIES:
         raise NoValueError(f"{given.name} matches more than {MAX_SERIES} metrics; narrow its pattern")
     found = []

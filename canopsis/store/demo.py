@@ -96,7 +96,7 @@ def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]
         key = metrics.name(entity_id, metric).document["_id"]
         names.append(UpdateOne({"_id": key}, {"$set": {"u": unit}}, upsert=True))
         upserts = [each for each in metrics.hourly(entity_id, {metric: values}) if isinstance(each, Upsert)]
-        hours += [UpdateOne({"_id": each.id}, each.change, upsert=True) for each in upserts]
+        hours += [UpdateOne({"_id": upsert.id}, upsert.change, upsert=True) for upsert in upserts]
     with store_errors("storing the demo's metrics"):
         db[metrics.NAMES].bulk_write(names)
         db[metrics.HOURLY].bulk_write(hours)
@@ -114,7 +114,8 @@ def add_business_history(
         for x in services
     ]
     write.apply(
-        db, {history.INTERVALS: [history.interval_write(*each) for each in intervals], history.VERSIONS: versions}
+        db,
+        {history.INTERVALS: [history.interval_write(*interval) for interval in intervals], history.VERSIONS: versions},
     )
 
 
@@ -154,7 +155,7 @@ def unused_own_hosts(db: Store) -> list[str]:
     """
     with store_errors("reading the demo"):
         names = (business_service.SOURCE["component"], computed_metric.SOURCE["component"])
-        return [id_of(each) for each in names if not db[entities.COLLECTION].find_one({"parents": id_of(each)})]
+        return [id_of(name) for name in names if not db[entities.COLLECTION].find_one({"parents": id_of(name)})]
 
 
 def is_deleted(db: Store, record: DemoRecord) -> bool:

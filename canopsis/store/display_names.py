@@ -19,12 +19,12 @@ def find_person_names(db: Store, ids: Iterable[str]) -> dict[str, str]:
     named_contacts = {"kind": contact.KIND.name, "rule.name": {"$gt": ""}}
     # An author is usually a login, so later matches replace earlier ones.
     with store_errors("reading names"):
-        for each in db[rules.COLLECTION].find(named_contacts | {"id": wanted}):
-            names[each["id"]] = each["rule"]["name"]
-        for each in db[rules.COLLECTION].find(named_contacts | {"rule.user": wanted}):
-            names[each["rule"]["user"]] = each["rule"]["name"]
-        for each in db[users.COLLECTION].find({"_id": wanted, "full_name": {"$gt": ""}}, ["full_name"]):
-            names[each["_id"]] = each["full_name"]
+        for document in db[rules.COLLECTION].find(named_contacts | {"id": wanted}):
+            names[document["id"]] = document["rule"]["name"]
+        for document in db[rules.COLLECTION].find(named_contacts | {"rule.user": wanted}):
+            names[document["rule"]["user"]] = document["rule"]["name"]
+        for document in db[users.COLLECTION].find({"_id": wanted, "full_name": {"$gt": ""}}, ["full_name"]):
+            names[document["_id"]] = document["full_name"]
     return names
 
 

@@ -84,7 +84,7 @@ def listing(db: Store, query: HostQuery, scope: Scope | None) -> Page:
         if query.root:
             parents = hosts.distinct("parents", {"type": "component"} | PRESENT)
             wanted = {"$and": [wanted, {"_id": {"$in": parents}, "parents.0": {"$exists": False}}]}
-        names = [each["name"] for each in hosts.find(wanted, {"name": True, "_id": False}, batch_size=50_000)]
+        names = [document["name"] for document in hosts.find(wanted, {"name": True, "_id": False}, batch_size=50_000)]
         weights = _weights(db, scope)
 
     names = [name for name in names if name != BUSINESS_SERVICES_HOST]

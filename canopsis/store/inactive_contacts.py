@@ -23,7 +23,7 @@ _REFERRING_KINDS = (contact.KIND, rota.KIND, team.KIND, notification.KIND, notif
 
 def find_ids(db: Store) -> tuple[str, ...]:
     """Return the sorted ids of the contacts whose user is disabled or deleted. Raises StoreError."""
-    return tuple(each.id for each in _find(db))
+    return tuple(document.id for document in _find(db))
 
 
 def find_in_use(db: Store, now: float) -> list[InactiveContact]:
@@ -43,7 +43,7 @@ def _find(db: Store) -> list[InactiveContact]:
         contacts = list(db[rules.COLLECTION].find({"kind": contact.KIND.name}, fields).sort("id"))
         user_of = {each["id"]: each["rule"].get("user") or each["id"] for each in contacts}
         accounts = db[users.COLLECTION].find({"_id": {"$in": list(user_of.values())}}, ["enabled"]) if contacts else ()
-        is_enabled = {each["_id"]: each.get("enabled", True) for each in accounts}
+        is_enabled = {account["_id"]: account.get("enabled", True) for account in accounts}
 
     inactive = []
     for stored in contacts:

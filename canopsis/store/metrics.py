@@ -117,7 +117,7 @@ def without_values(db: Store, name_ids: Sequence[Document], since: float, now: f
 
 def count_unused(db: Store, since: float) -> int:
     """Estimate how many metrics have no data point since ``since``. Metrics under an hour old may be miscounted."""
-    return sum(not _has_hourly_values(db, each["_id"], since) for each in db[NAMES].find({}, ["_id"]))
+    return sum(not _has_hourly_values(db, document["_id"], since) for document in db[NAMES].find({}, ["_id"]))
 
 
 def _has_hourly_values(db: Store, name_id: Document, since: float) -> bool:

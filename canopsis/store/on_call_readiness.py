@@ -33,7 +33,7 @@ def check_rotas(db: Store, now: float, rota_ids: Collection[str] | None = None) 
         ]
     device_owners = push.find_users_with_devices(db)
     people = by_kind[contact.KIND.name].values()
-    without_device = {push_address(each.id) for each in people if each.user_name not in device_owners}
+    without_device = {push_address(person.id) for person in people if person.user_name not in device_owners}
     slack_users = {account.user for account in slack_accounts.list_accounts(db)}
     without_slack = {slack_address(person.id) for person in people if person.user_name not in slack_users}
     check = ReadinessCheck(

@@ -66,12 +66,12 @@ def of_alarm(
     db: Store, alarm: Mapping[str, Any], scope: Scope | None = None, *, among: Collection[str] | None = None
 ) -> list[RecentChange]:
     """Return the changes that may explain an alarm, the newest first. Raises StoreError."""
-    entity_ids = [each for each in related_entities(alarm) if scope is None or scope.holds(each)]
+    entity_ids = [entity for entity in related_entities(alarm) if scope is None or scope.holds(entity)]
     if among is not None:
         entity_ids = [entity_id for entity_id in entity_ids if entity_id in among]
     if not entity_ids:
         return []
-    periods = [build_filter(entity_id=entity_ids, t=window(*each)) for each in related_periods(alarm)]
+    periods = [build_filter(entity_id=entity_ids, t=window(*period)) for period in related_periods(alarm)]
     found = _find(db, {"$or": periods}, MAX_PER_ALARM)
     # One deployment may name both a host and its business service. Show it once.
     return list({(each.t, each.summary): each for each in found}.values())
@@ -92,8 +92,8 @@ def _find(db: Store, wanted: Condition, limit: int) -> list[RecentChange]:
 
 def add(db: Store, changes: Sequence[RecentChange]) -> None:
     """Store the changes that are not stored yet. Raises StoreError."""
-    documents = [msgspec.to_builtins(each) | {"expires": date_of(each.t + KEPT)} for each in changes]
-    writes = [UpdateOne({"_id": each["_id"]}, {"$setOnInsert": each}, upsert=True) for each in documents]
+    documents = [msgspec.to_builtins(change) | {"expires": date_of(change.t + KEPT)} for change in changes]
+    writes = [UpdateOne({"_id": document["_id"]}, {"$setOnInsert": document}, upsert=True) for document in documents]
     with store_errors("storing changes"):
         db[COLLECTION].bulk_write(writes, ordered=False)
 

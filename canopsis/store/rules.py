@@ -125,14 +125,14 @@ def read_if_changed(db: Store, kinds: Collection[str], known: Mapping[str, int],
     """
     with store_errors("reading rules"):
         found = dict.fromkeys(kinds, 0)
-        found |= {each["_id"]: each["version"] for each in db[VERSIONS].find({"_id": {"$in": list(kinds)}})}
+        found |= {document["_id"]: document["version"] for document in db[VERSIONS].find({"_id": {"$in": list(kinds)}})}
         if found == known:
             return None
         # Read the rules after the version, so that a concurrent change is loaded twice rather than missed.
         of_kind: dict[str, list[Document]] = {name: [] for name in kinds}
         wanted = {"kind": {"$in": list(kinds)}, "ends": {"$not": {"$lt": since}}}
-        for each in db[COLLECTION].find(wanted, {"kind": True, "rule": True}):
-            of_kind[each["kind"]].append(each["rule"])
+        for document in db[COLLECTION].find(wanted, {"kind": True, "rule": True}):
+            of_kind[document["kind"]].append(document["rule"])
     return Rules(found, of_kind)
 
 
@@ -149,7 +149,7 @@ def page_of(db: Store, listed: Listing, condition: Document, paging: Paging) -> 
     page = fetch(db, listed, condition, paging)
     with store_errors("reading rules"):
         names = [each["_id"] for each in page.data]
-        counts = {each["_id"]: each for each in db[COUNTS].find({"_id": {"$in": names}})}
+        counts = {document["_id"]: document for document in db[COUNTS].find({"_id": {"$in": names}})}
     return replace(page, data=[_to_api(each, counts.get(each["_id"])) for each in page.data])
 
 
@@ -181,7 +181,7 @@ def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> 
     """
     with store_errors("reading rules"):
         wanted = {"kind": kind, "ends": {"$not": {"$lt": since}}}
-        found = {each["id"]: _to_api(each, None) for each in db[COLLECTION].find(wanted)}
+        found = {document["id"]: _to_api(document, None) for document in db[COLLECTION].find(wanted)}
     return found | get_all(db, kind, [each for each in named if each not in found])
 
 
@@ -194,7 +194,9 @@ def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) ->
 def of_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> set[str]:
     """Return those of ``rule_ids`` that the tool or import named ``origin`` created. Raises StoreError."""
     with store_errors("reading rules"):
-        return {each["id"] for each in db[COLLECTION].find(_id_filter(kind, rule_ids) | {"origin": origin}, ["id"])}
+        return {
+            document["id"] for document in db[COLLECTION].find(_id_filter(kind, rule_ids) | {"origin": origin}, ["id"])
+        }
 
 
 def add_message_warnings(db: Store, kind: str, rule_id: str, by_part: Mapping[str, str]) -> None:
@@ -212,7 +214,7 @@ def find_message_warnings(db: Store, kind: str) -> dict[str, dict[str, str]]:
 
 
 def _id_filter(kind: str, rule_ids: Collection[str]) -> Document:
-    return {"_id": {"$in": [_key(kind, each) for each in rule_ids]}}
+    return {"_id": {"$in": [_key(kind, rule_id) for rule_id in rule_ids]}}
 
 
 def _to_api(stored: Document, counts: Document | None) -> Document:
@@ -257,7 +259,7 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[OldAndN
     def replace(session: ClientSession) -> Document | None:
         done.clear()
         keys = [_key(kind, each.document["id"]) for each in changes]
-        there = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": keys}}, session=session)}
+        there = {document["_id"]: document for document in db[COLLECTION].find({"_id": {"$in": keys}}, session=session)}
         _keep_past(db, there.values(), changes[0].at, session)
         writes = []
         for key, change in zip(keys, changes, strict=True):
@@ -405,7 +407,7 @@ class RuleStore(Generic[D]):
         return put(db, self._change(db, rule, author), rev)
 
     def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[OldAndNewRule]:
-        return put_all(db, self.kind, [self._change(db, each, author) for each in rules])
+        return put_all(db, self.kind, [self._change(db, rule, author) for rule in rules])
 
     def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - subclasses use it
         """Return ``rule`` unchanged. A subclass overrides this to replace masked secrets with their stored values."""
@@ -493,14 +495,16 @@ def find_unusable(db: Store) -> list[UnusableRule]:
     """Return the enabled rules that are flagged as invalid in this release. Raises StoreError."""
     marked = {"unusable": {"$gt": ""}, "rule.enabled": {"$ne": False}}
     with store_errors("reading rules"):
-        return sorted(UnusableRule(each["kind"], each["id"]) for each in db[COLLECTION].find(marked, ["kind", "id"]))
+        return sorted(
+            UnusableRule(document["kind"], document["id"]) for document in db[COLLECTION].find(marked, ["kind", "id"])
+        )
 
 
 def kinds_in_use(db: Store, kinds: Iterable[str]) -> list[str]:
     """Return the rule kinds among ``kinds`` for which at least one enabled rule is stored. Raises StoreError."""
     with store_errors("reading rules"):
         return [
-            each for each in kinds if db[COLLECTION].find_one({"kind": each, "rule.enabled": {"$ne": False}}, ["_id"])
+            kind for kind in kinds if db[COLLECTION].find_one({"kind": kind, "rule.enabled": {"$ne": False}}, ["_id"])
         ]
 
 

@@ -162,7 +162,7 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> LastDeliveri
         groups = list(outbox.aggregate(stages, hint="by_entity"))
         digest_ids = sorted({each["_id"]["digest"] for each in groups if each["_id"].get("digest")})
         digests = outbox.find({"_id": {"$in": digest_ids}}, ["sent"]) if digest_ids else ()
-        digest_sent_at = {each["_id"]: each["sent"] for each in digests if "sent" in each}
+        digest_sent_at = {digest["_id"]: digest["sent"] for digest in digests if "sent" in digest}
 
     messages = []
     for group in groups:

@@ -42,7 +42,7 @@ def read_past_alarms(db: Store, since: float, now: float, fields: Collection[str
     ``fields`` names additional alarm fields to load. Raises StoreError.
     """
     wanted = {"open": {"$in": [True, False]}, "created": {"$gte": since}}
-    shown = sorted(_FIELDS.union(each for each in fields if each.isidentifier()))
+    shown = sorted(_FIELDS.union(field for field in fields if field.isidentifier()))
     pages = _pages_by_alarm(db, since)
     with store_errors("reading alarms"):
         cursor = db[alarms.COLLECTION].find(wanted, shown, batch_size=_BATCH_SIZE)
@@ -62,7 +62,7 @@ def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
     """Map each host name to the names of its parent hosts. Unknown hosts are left out. Raises StoreError."""
-    found = entities.by_ids(db, [id_of(each) for each in hosts])
+    found = entities.by_ids(db, [id_of(host) for host in hosts])
     return {
         names_in(entity_id)[1]: [names_in(parent)[1] for parent in each.get("parents", ())]
         for entity_id, each in found.items()
@@ -72,7 +72,7 @@ def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
 
 def rejections(db: Store) -> dict[str, SuggestionRejection]:
     with store_errors("reading suggestions"):
-        return {each["_id"]: msgspec.convert(each, SuggestionRejection) for each in db[REJECTIONS].find()}
+        return {document["_id"]: msgspec.convert(document, SuggestionRejection) for document in db[REJECTIONS].find()}
 
 
 def reject(db: Store, suggestion_id: str, rejection: SuggestionRejection) -> None:

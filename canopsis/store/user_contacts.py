@@ -47,7 +47,7 @@ def follow(db: Store, user: str, before: Person, after: Person) -> None:
             new["to"] = [after.mail if each == before.mail else each for each in old["to"]]
             if channels := old.get("channels"):
                 new["channels"] = [
-                    each | {"to": after.mail} if each["to"] == before.mail else each for each in channels
+                    channel | {"to": after.mail} if channel["to"] == before.mail else channel for channel in channels
                 ]
         if new != old:
             rules.put(db, rules.RuleUpdate(contact.KIND.name, new, author=user), stored["rev"])

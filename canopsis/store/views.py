@@ -75,7 +75,7 @@ def get(db: Store, view_id: str, user: str) -> Document | None:
 
 def read_shared(db: Store) -> dict[str, Document]:
     with store_errors("reading views"):
-        return {each["_id"]: _to_api(each) for each in db[COLLECTION].find({"shared": True})}
+        return {document["_id"]: _to_api(document) for document in db[COLLECTION].find({"shared": True})}
 
 
 def creation_errors(
@@ -83,7 +83,10 @@ def creation_errors(
 ) -> dict[str, InputError]:
     """Return the errors that saving these new shared views in order would raise, by view id. Raises StoreError."""
     with store_errors("reading views"):
-        owners = {each["_id"]: each["owner"] for each in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])}
+        owners = {
+            document["_id"]: document["owner"]
+            for document in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])
+        }
         room = max(0, MAX_VIEWS - db[COLLECTION].count_documents(_in_quota_of(author)))
     taken = {key: _id_taken_error(key) for key, owner in owners.items() if owner != author}
     if quota_exempt:

@@ -136,7 +136,7 @@ def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, 
 
 def _is_ready(web: Web, engines: tuple[str, ...]) -> bool:
     [found] = web.get("/api/v1/status").json["data"]
-    return {each["process"] for each in found["engines"] if each["alive"]} == {*engines} and len(
+    return {engine["process"] for engine in found["engines"] if engine["alive"]} == {*engines} and len(
         found["partitions"]
     ) == 2
 

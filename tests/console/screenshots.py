@@ -108,7 +108,7 @@ def check_screens(visitor: Visitor, pictures: dict[str, str], folder: Path) -> I
         problems = visitor.accessibility_violations(["dark" if folder.name == "dark" else "light"])
         if visitor.page.evaluate("document.documentElement.scrollWidth") > visitor.page.viewport_size["width"]:
             problems.append("the page scrolls sideways")
-        yield from (f"{folder.name}/{name}: {each}" for each in problems)
+        yield from (f"{folder.name}/{name}: {problem}" for problem in problems)
 
 
 def main() -> str | None:

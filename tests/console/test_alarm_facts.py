@@ -64,7 +64,7 @@ def day(site, name):
     ]
     site.db.alarms.insert_many(marked)
     counts = {"infos.site=*": 4, "maintenance=true": 1, "acked=true": 1}
-    eventually(lambda: {each: site.alarms(f"&tag={name}&{each}") for each in counts} == counts)
+    eventually(lambda: {count: site.alarms(f"&tag={name}&{count}") for count in counts} == counts)
     return name
 
 

@@ -83,7 +83,7 @@ def test_creating_a_ticket_shows_its_link_or_the_reason_it_failed(admin, site, n
     expect(admin.status_message(f"{desk} has the alarm.")).to_be_visible()
     page = "https://glpi.example.org/front/ticket.form.php?id=17"
     tickets = [(desk, "17", page), ("other", "X-1", "javascript:alert(1)")]
-    named = (dict(zip(("ticket_system", "ticket", "ticket_url"), each, strict=True)) for each in tickets)
+    named = (dict(zip(("ticket_system", "ticket", "ticket_url"), ticket, strict=True)) for ticket in tickets)
     site.send(*(check(f"{name}-1", 2, event_type="assocticket", output="", **each) for each in named))
     for place in (admin.row(f"{name}-1"), admin.page.locator(".drawer header")):
         expect(place.locator(".tag")).to_have_text(["# 17", "# X-1"])

@@ -223,8 +223,8 @@ def generate_closed_month(site, count):
             (start + chance.randrange(27 * 86_400), chance.choice(healths)) for _ in range(30)
         ]
         writes = {
-            history.VERSIONS: [history.version_write(name, each) for each in reversed(versions)],
-            history.INTERVALS: [history.interval_write(name, *each) for each in changes],
+            history.VERSIONS: [history.version_write(name, version) for version in reversed(versions)],
+            history.INTERVALS: [history.interval_write(name, *change) for change in changes],
         }
         write.apply(site.db, writes)
 
@@ -232,10 +232,10 @@ def generate_closed_month(site, count):
 def test_sla_figures_in_the_console_the_export_and_the_cli_match_the_api(visitor, site, canopsis):
     generate_closed_month(site, 12)
     figures = site.web.get(f"/api/v1/sla?period={CLOSED_MONTH}").json["data"]
-    assert (len(figures), {each["met"] for each in figures}) == (12, {True, False})
+    assert (len(figures), {figure["met"] for figure in figures}) == (12, {True, False})
     visitor.open(f"screen=sla&period={CLOSED_MONTH}")
     expect(visitor.page.locator("tbody td:nth-child(2)")).to_have_text(
-        [f"{each['availability']:g}%" for each in figures]
+        [f"{figure['availability']:g}%" for figure in figures]
     )
     with visitor.page.expect_download() as download:
         press(visitor, "Export as CSV")
@@ -265,8 +265,8 @@ def test_proposed_corrections_are_accepted_or_dismissed_in_the_console_and_by_co
         assert canopsis("sla", verb, name, "--period", CLOSED_MONTH)[0] == 0
 
     reports = [site.web.get(f"{PATH}/{name}/sla?period={CLOSED_MONTH}").json["data"][0] for name in names]
-    assert [[x["counts_as"] for x in each["corrections"]] for each in reports] == [["down"], [], ["down"], []]
-    assert not any(each["proposals"] for each in reports)
+    assert [[x["counts_as"] for x in report["corrections"]] for report in reports] == [["down"], [], ["down"], []]
+    assert not any(report["proposals"] for report in reports)
 
 
 def test_a_period_without_service_hours_says_so_instead_of_no_data(visitor, canopsis):

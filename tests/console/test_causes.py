@@ -42,7 +42,7 @@ def await_lines(site: ConsoleSite, name: str, *sizes: int):
 
     def found() -> list[int]:
         lines = alarms_of(site, f"search={name}&fold=true")
-        return [(each.get("followers") or {}).get("alarms", 0) for each in lines]
+        return [(line.get("followers") or {}).get("alarms", 0) for line in lines]
 
     eventually(lambda: found() == list(sizes))
 
@@ -108,7 +108,7 @@ def test_an_action_on_a_cause_applies_to_its_group_and_undo_reverts_only_that_ac
     expect(admin.status_message("Acknowledge: 12 done")).to_be_visible()
     admin.press("u")
     expect(admin.status_message("Remove acknowledgement: 12 done")).to_be_visible()
-    assert [each["ack"]["author"] for each in alarms_of(site, f"search={storm}&acked=true")] == ["bob"]
+    assert [alarm["ack"]["author"] for alarm in alarms_of(site, f"search={storm}&acked=true")] == ["bob"]
 
 
 def test_expanded_alarms_appear_under_their_cause_and_a_saved_view_keeps_the_setting(admin, site, storm):
@@ -254,12 +254,12 @@ def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser
         expect(rows).to_contain_text(["541 alarms", "db1", "mail1"])
         visitor.press("j", "a")
         expect(visitor.status_message("Acknowledge: 541 done")).to_be_visible()
-        assert [each["component"] for each in alarms_of(site, "acked=false")] == ["db1", "mail1"]
+        assert [alarm["component"] for alarm in alarms_of(site, "acked=false")] == ["db1", "mail1"]
 
         site.send(*(each | {"state": 0} for each in (switch, *behind[9:])))
         expect(button(visitor, "3 problems, 11 alarms")).to_be_visible()
         expect(visitor.row("host0")).to_contain_text("9 alarms")
-        assert [each["component"] for each in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]
+        assert [alarm["component"] for alarm in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]
 
 
 def test_an_alarm_acknowledged_with_its_group_can_be_acknowledged_until_ok(admin, site, storm):

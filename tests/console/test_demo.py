@@ -73,7 +73,7 @@ def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, ca
     eventually(lambda: site.db.notifications.find_one(storm))
     assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
     by_rules = site.db.notifications.distinct("receiver", {"entity_id": re.compile("-lyo"), "rule": re.compile("demo")})
-    assert {each.rpartition("-")[0] for each in by_rules} == {duties["demo-network"]}
+    assert {rule.rpartition("-")[0] for rule in by_rules} == {duties["demo-network"]}
 
 
 def test_demo_ids_are_prefixed_so_they_cannot_match_real_teams_or_owners(site):
@@ -383,7 +383,7 @@ def test_an_assistant_answers_five_common_questions_with_one_call_each(assistant
     problems = assistant.ask("problems")
     worst = problems["rows"][0]
     assert (worst["untrusted_name"], worst["untrusted_output"]) == ("sw-lyo-1", "PING CRITICAL: 100 % packet loss")
-    assert "db-par-2/replication" in [each["untrusted_name"] for each in problems["handled"]["alarms"]]
+    assert "db-par-2/replication" in [alarm["untrusted_name"] for alarm in problems["handled"]["alarms"]]
     # Who is on call for databases?
     [duty] = assistant.ask("on_call", search="databases")["rows"]
     assert {duty[place]["untrusted_name"] for place in ("first", "second")} == {"Marc Fontaine", "Yuki Tanaka"}
@@ -396,7 +396,7 @@ def test_an_assistant_answers_five_common_questions_with_one_call_each(assistant
     result = assistant.ask("business_services", search="shop", period="last_month")
     last_month = date.fromisoformat(result["now"][:10]).replace(day=1) - timedelta(days=1)
     [report] = site.web.get(f"/api/v1/business-services/demo-shop/sla?period={last_month:%Y-%m}").json["data"]
-    [sla] = [each["sla"] for each in result["rows"]]
+    [sla] = [row["sla"] for row in result["rows"]]
     assert (sla["closed"], sla["target"], report["start"]) == (True, 99.9, report["period_start"])
     assert (sla["met"], sla["availability"]) == (report["met"], report["availability"])
 
@@ -565,7 +565,9 @@ def test_removing_the_demo_leaves_only_the_real_data(site, canopsis):
     assert canopsis("demo", "--remove") == (0, "this site has no demo\n")
     own = re.compile(r"-(par|lyo)\b|demo|-phone")
     for name in {*site.db.list_collection_names()} - {"audit", "leases", "rule_versions", "notification_progress"}:
-        assert not [each for each in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(each))], name
+        assert not [
+            document for document in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(document))
+        ], name
     logged = {head.entity_id for segment in site.db[event_log.COLLECTION].find() for head in segments.heads(segment)}
     assert {each for each in logged if "Engine_" not in each} == {"resource:real1/disk"}
     assert (site.db.rules.count_documents({}), site.alarms("&show=all")) == (0, 1)

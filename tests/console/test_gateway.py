@@ -158,7 +158,7 @@ def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp
 
     def stored():
         groups = (group for segment in site.db[event_log.COLLECTION].find() for group in segments.groups(segment))
-        own = (each for group in groups for each in group.events if each.connector_name == name)
+        own = (event for group in groups for event in group.events if event.connector_name == name)
         return Counter(each.resource for each in own if each.connector != "gateway")
 
     eventually(lambda: stored().keys() >= set(confirmed), 300)

@@ -60,7 +60,7 @@ def phone(browser, site):
 
 def await_mail(inbox, address, words=""):
     def find_mails():
-        return [each for each in inbox.mails if address in each["To"] and words in body_of(each, "plain")]
+        return [mail for mail in inbox.mails if address in mail["To"] and words in body_of(mail, "plain")]
 
     eventually(find_mails)
     return find_mails()[0]

@@ -98,7 +98,7 @@ def call(site, method, path, body=None, role="admin"):
 
 
 def configure(site, console_url, services):
-    settings = {"console_url": console_url, "push_services": [each.host for each in services]}
+    settings = {"console_url": console_url, "push_services": [service.host for service in services]}
     call(site, "PUT", "notification-settings/default", settings)
 
 
@@ -307,7 +307,7 @@ def test_a_replaced_subscription_is_sent_at_the_next_start(chromium, site, servi
         with visitor.page.expect_response(lambda response: response.request.method == "PUT"):
             visitor.open("screen=hosts")
     wait_for_notification(site, _id=send_test(site, name), state="sent")
-    assert [len(each.bodies) for each in services] == [0, 1]
+    assert [len(service.bodies) for service in services] == [0, 1]
 
 
 def test_a_new_operator_has_a_tested_ladder_within_two_minutes(chromium, site, services):

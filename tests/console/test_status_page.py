@@ -23,8 +23,8 @@ def site(tmp_path_factory, server_pool):
     with running(tmp_path_factory.mktemp("status_page"), server_pool, WITH_SENDER) as found:
         found.send(check("db1", 0, "postgres"))
         services = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
-        for each in services:
-            save(found, f"business-services/{each['business_service']}", members=[{"entity": "db1/postgres"}])
+        for service in services:
+            save(found, f"business-services/{service['business_service']}", members=[{"entity": "db1/postgres"}])
         public_url = found.url.removesuffix("/console")
         save(found, "status-pages/customers", title="Acme", access="public", services=services, public_url=public_url)
         yield found

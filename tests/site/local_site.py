@@ -216,7 +216,7 @@ class LocalSite:
         if not response.good:
             return False
         (found,) = response.json()["data"]
-        held = {each["partition"] for each in found["partitions"] if each["process"] == "worker"}
+        held = {partition["partition"] for partition in found["partitions"] if partition["process"] == "worker"}
         return held == set(range(settings.chain(self.prefix).partitions))
 
 

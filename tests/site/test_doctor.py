@@ -22,7 +22,7 @@ def follow_advice(site, wanted):
     """Wait until the first finding suggests ``wanted``, run that command, and wait until the site is healthy."""
 
     def first():
-        return next((each for each in findings(site)[:1] if each["command"] == wanted), None)
+        return next((finding for finding in findings(site)[:1] if finding["command"] == wanted), None)
 
     try:
         found = eventually(first, 120, f"the doctor says: {wanted}")

@@ -33,4 +33,4 @@ def test_a_filling_disk_opens_a_forecast_alarm_that_later_clears(site):
         shutil.chown(history.path_of(site.prefix), site.prefix.owner)
         site.good("canopsis", "forecast", "--record")
     eventually(lambda: not alarms(site), 60, "the alarm ends")
-    assert {each["state"] for each in site.one("status")["forecasts"]} == {"ok"}
+    assert {forecast["state"] for forecast in site.one("status")["forecasts"]} == {"ok"}

@@ -25,7 +25,7 @@ def secrets(site):
         "settings": {"url": f"http://127.0.0.1:{site.port}/{TOKEN}"},
     }
     log = site.prefix.log / "bundle-test.log"
-    log.write_text("".join(f"a program says {each}\n" for each in log_secrets.values(found).values()))
+    log.write_text("".join(f"a program says {secret}\n" for secret in log_secrets.values(found).values()))
     with site.database() as db:
         rules.put(db, rules.RuleUpdate("receiver", receiver))
         yield found

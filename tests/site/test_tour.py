@@ -76,7 +76,7 @@ def test_a_check_opens_an_alarm_closes_it_and_it_is_resolved(steady, subscriber)
 
     entity = alarm["entity_id"]
     names = eventually(lambda: steady.listed("metrics", entity_id=entity), 30, "the perf data is stored")
-    assert {"load1", "load5", "load15"} <= {each["metric"] for each in names}
+    assert {"load1", "load5", "load15"} <= {name["metric"] for name in names}
 
     assert "OK" in check(steady, resource, *_GENEROUS)
     eventually(lambda: alarms_of(steady, resource, "--show", "resolved"), 60, "the alarm is resolved")

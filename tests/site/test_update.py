@@ -341,7 +341,7 @@ def _check_schema_10(old):
     assert follower["cause"]["name"] == "before-paged/cause"
     assert "before" in old.good("canopsis", "on-call")
     comments = old.program.call("GET", "entities/component:before-child/comments")
-    assert [each["message"] for each in comments] == ["baie 4"]
+    assert [comment["message"] for comment in comments] == ["baie 4"]
 
 
 def _check_release_1_0(old):

@@ -76,7 +76,7 @@ class Gateway:
     def events(self, connector):
         """Return the spooled events of the readers."""
         events = (each["event"] for each in self.spooled() if each["kind"] == "event")
-        return [each for each in events if each["connector"] == connector]
+        return [event for event in events if event["connector"] == connector]
 
     def log(self):
         return (self.prefix / "gateway.log").read_text()

@@ -117,7 +117,7 @@ class Icinga:
         """Run an action on a host or its service, and return its result."""
         target = {"type": "Service", "service": f"{host}!{service}"} if service else {"type": "Host", "host": host}
         response = self.call("POST", f"/v1/actions/{action}", target | fields)
-        assert [each["code"] for each in response.get("results", ())] == [200], response
+        assert [result["code"] for result in response.get("results", ())] == [200], response
         return response["results"][0]
 
     def result(self, host, service, state, attempts=MAX_ATTEMPTS):

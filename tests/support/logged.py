@@ -28,7 +28,7 @@ def logged(db: Store, **fields: object) -> list[Document]:
 
 def log(db: Store, events: Sequence[Event], received: float):
     """Store events as one batch, and register their metric names."""
-    names = {(each.entity_id, item.metric, item.unit) for each in events for item in each.perf_data_array}
+    names = {(event.entity_id, item.metric, item.unit) for event in events for item in event.perf_data_array}
     known: Any = [metrics.name(*name) for name in names]
     apply(db, {event_log.COLLECTION: [*event_log.inserts(events, {}, received)], metrics.NAMES: known})
 

@@ -16,7 +16,7 @@ class Assistant:
         self.largest_response = 0
 
     def tools(self):
-        return {each.name: each for each in self._run(lambda client: client.list_tools()).tools}
+        return {tool.name: tool for tool in self._run(lambda client: client.list_tools()).tools}
 
     def call(self, tool, **arguments):
         """Return the result of a tool, or the protocol error."""

@@ -20,7 +20,7 @@ class IcingaTool:
         self.icinga.act("acknowledge-problem", "db1", "Disk usage", author="bob", comment="mine")
 
     def _all(self, objects):
-        return [each["attrs"] for each in self.icinga.call("GET", f"/v1/objects/{objects}")["results"]]
+        return [result["attrs"] for result in self.icinga.call("GET", f"/v1/objects/{objects}")["results"]]
 
     def acknowledgement(self):
         return self._all("services")[0]["acknowledgement"] and self._all("comments")[-1]["text"]
@@ -80,7 +80,7 @@ class ZabbixTool:
 
     def count_acknowledgements(self):
         events = self.zabbix.call("event.get", {"select_acknowledges": "extend"})
-        return sum(len(each["acknowledges"]) for each in events)
+        return sum(len(event["acknowledges"]) for event in events)
 
     def add_downtime(self, start, stop):
         hosts, periods = self.zabbix.call("host.get", {"output": ["hostid"]}), [{"start_date": start, "period": 600}]

@@ -451,7 +451,7 @@ def replica_set(folder: Path) -> Iterator[list[Member]]:
         admin.command("replSetInitiate", {"_id": "canopsis", "members": listed})
 
         def states() -> list[str]:
-            return [each["stateStr"] for each in admin.command("replSetGetStatus")["members"]]
+            return [member["stateStr"] for member in admin.command("replSetGetStatus")["members"]]
 
         eventually(lambda: states() == ["PRIMARY", "SECONDARY", "SECONDARY"], START_SECONDS)
         eventually(lambda: admin.command("hello")["isWritablePrimary"])

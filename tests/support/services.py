@@ -157,8 +157,8 @@ class Slack(Service):
         post = json_of(request, schema)
         texts = [block["text"]["text"] for block in post["blocks"] if "text" in block]
         texts += [each["text"] for block in post["blocks"] for each in block.get("fields", ())]
-        buttons = [each for block in post["blocks"] for each in block.get("elements", ())]
-        self.buttons = {each["text"]["text"]: each["url"] for each in buttons}
+        buttons = [element for block in post["blocks"] for element in block.get("elements", ())]
+        self.buttons = {button["text"]["text"]: button["url"] for button in buttons}
         self.links += self.buttons.values()
         for each in (post["text"], *texts):
             self.mentions += re.findall(r"<([!@][^>]*)>", each)
@@ -176,7 +176,7 @@ class Mattermost(Service):
     def take(self, request: Request) -> ScriptedResponse:
         demand(request.path == f"/hooks/{KEY}", 400, {"id": "web.incoming_webhook.invalid.app_error"})
         post = json_of(request, fields({"text": text(4000)}, channel=text(), attachments=list_of(self.ATTACHMENT)))
-        actions = [action for each in post.get("attachments", ()) for action in each["actions"]]
+        actions = [action for attachment in post.get("attachments", ()) for action in attachment["actions"]]
         self.buttons = {action["name"]: action["integration"]["url"] for action in actions}
         # The server converts Slack's links in all of the text, code included.
         post["text"] = re.sub(r"<([^<|]+)\|([^>]+)>", r"[\2](\1)", post["text"])

@@ -10,6 +10,6 @@ def counted_seconds(db, figures):
     """Return the category of each second behind SLA figures, after checking that they add up to those figures."""
     span = Period(figures["start"], figures["stop"])
     pieces = history.load(db, figures["business_service"], span, span.stop).pieces(span)
-    counted = {second: each.category for each in pieces for second in range(int(each.start), int(each.stop))}
+    counted = {second: piece.category for piece in pieces for second in range(int(piece.start), int(piece.stop))}
     assert Counter(counted.values()) == Counter(figures["seconds"])
     return counted

@@ -54,7 +54,7 @@ class TicketSystem(Service):
         return answer
 
     def numbered(self, number: str, missing: object) -> StoredTicket:
-        found = [each for each in self.tickets if each.number == number]
+        found = [ticket for ticket in self.tickets if ticket.number == number]
         demand(found, 404, missing)
         return found[0]
 
@@ -123,13 +123,13 @@ class JiraCloud(TicketSystem):
     def read(self, rich: Any) -> str:
         demand(len(json.dumps(rich, ensure_ascii=False)) <= 32_767, 400, {"errorMessages": ["CONTENT_LIMIT_EXCEEDED"]})
         words = [each for block in rich["content"] for each in block["content"]]
-        self.links += [mark["attrs"]["href"] for each in words for mark in each.get("marks", ())]
-        return "\n".join(each["text"] for each in words)
+        self.links += [mark["attrs"]["href"] for word in words for mark in word.get("marks", ())]
+        return "\n".join(word["text"] for word in words)
 
     def _found(self, asked: dict[str, Any]) -> ScriptedResponse:
         label = re.fullmatch(r'labels = "([^"\s]+)"( ORDER BY \w+ ASC)?', asked["jql"])
         demand(label, 400, {"errorMessages": ["Error in the JQL Query"]})
-        found = [{"id": "1", "key": each.number} for each in self.tickets if label[1] in each.fields["labels"]]
+        found = [{"id": "1", "key": ticket.number} for ticket in self.tickets if label[1] in ticket.fields["labels"]]
         return ScriptedResponse(200, {"issues": found})
 
     def _create(self, given: dict[str, Any], request: Request) -> ScriptedResponse:
@@ -266,7 +266,7 @@ class ServiceNow(TicketSystem):
             incident = StoredTicket(f"INC{len(self.tickets) + 1:07}", title, given | {"state": "1"}, [seen])
             return self.made(incident, ScriptedResponse(201, {"result": self._row(incident, request)}))
         name, _, value = request.query["sysparm_query"].partition("=")
-        found = [each for each in self.tickets if name in self.locked or each.fields.get(name) == value]
+        found = [ticket for ticket in self.tickets if name in self.locked or ticket.fields.get(name) == value]
         return ScriptedResponse(200, {"result": [self._row(each, request) for each in found]})
 
     def _row(self, incident: StoredTicket, request: Request) -> dict[str, str]:

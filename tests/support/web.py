@@ -203,7 +203,7 @@ class Web:
         return self.call("POST", path, role, body)
 
 
-DOCUMENT = openapi.document([endpoint for each in RESOURCES for endpoint in each.endpoints], {})
+DOCUMENT = openapi.document([endpoint for resource in RESOURCES for endpoint in resource.endpoints], {})
 
 
 def violations(method: str, path: str, answer: WebResponse) -> list[str]:
@@ -288,7 +288,7 @@ def bytes_of(body: bytes | str) -> bytes:
 def rights_of(user: str) -> dict[str, str]:
     """Return the permissions that a deployment gives to a broker user."""
     (task,) = yaml.safe_load(_USERS.read_text())
-    (rights,) = [each for each in task["vars"]["rabbitmq_services"] if each["name"] == user]
+    (rights,) = [service for service in task["vars"]["rabbitmq_services"] if service["name"] == user]
     return {name: rights.get(name, "^$") for name in ("configure", "write", "read")}
 
 

@@ -18,7 +18,7 @@ def windows_within_a_day_of(now):
     documents = [item for item in map(dict, company.configuration(now)) if item.pop("kind") == KIND.name]
     windows = build_rule_set(KIND, documents, {}).rules
     assert len(windows) == len(documents)
-    return [each.rule.id for each in windows if next(each.schedule.periods(now)).start < now + DAY]
+    return [window.rule.id for window in windows if next(window.schedule.periods(now)).start < now + DAY]
 
 
 def test_only_the_demos_disk_replacement_window_is_active_on_its_first_day():

@@ -77,7 +77,7 @@ def observe(*operations, **site):
 
 
 def received_of(messages) -> list[Received]:
-    delivered = sorted((each for each in messages if each.delivered < inf), key=lambda each: each.delivered)
+    delivered = sorted((message for message in messages if message.delivered < inf), key=lambda each: each.delivered)
     return [
         Received(
             int(each.delivered - START) // MINUTE, each.destination, each.subject.partition(f": {each.entity} is ")[0]
@@ -91,7 +91,7 @@ def play(*operations, **site) -> list[Received]:
 
 
 def pages(*operations, **site) -> list[Received]:
-    return received_of(each for each in observe(*operations, **site).messages if each.is_page)
+    return received_of(message for message in observe(*operations, **site).messages if message.is_page)
 
 
 def crash_loop(entity, *, down, up, times):
@@ -173,10 +173,10 @@ class TestCauses:
             rules=(Rule("page", ("alarm:team",), after=after),),
         )
         rows = {
-            each.entity: [row for at, row in each.rows if at < START + HOUR] for each in observations.alarms.values()
+            alarm.entity: [row for at, row in alarm.rows if at < START + HOUR] for alarm in observations.alarms.values()
         }
         assert [entity for entity, history in rows.items() if not history[-1].cause] == ["sw"]
-        paged = sorted((each.destination, each.entity) for each in observations.messages if each.is_page)
+        paged = sorted((message.destination, message.entity) for message in observations.messages if message.is_page)
         assert paged == [(ALICE, "sw"), ("dave-phone", "sw")]
 
 

@@ -35,7 +35,7 @@ FAILURE = (Report(0, "db", CRITICAL), Report(HOUR, "db", OK))
 
 def paged(*operations, **site) -> list[tuple[int, str]]:
     """Return the minute and the destination of each page about a failure that lasts an hour."""
-    return [each[:2] for each in pages(*FAILURE, *operations, **site)]
+    return [page[:2] for page in pages(*FAILURE, *operations, **site)]
 
 
 def outage(channel, *, rejects=True):
@@ -148,7 +148,7 @@ def test_the_oracle_finds_a_page_that_was_lost_or_changed(channel, change, viola
     )
     day = Day(0, replace(SITE, **WITH_LADDER), operations)
     observations = simulate(day)
-    index = [each.destination for each in observations.messages].index(channel)
+    index = [message.destination for message in observations.messages].index(channel)
     observations.messages[index : index + 1] = [replace(observations.messages[index], **change)] if change else []
     assert violation in {each.kind for each in check_day(day, observations)}
 

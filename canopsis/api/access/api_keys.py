@@ -142,7 +142,7 @@ def _add_key(key: AuthKey, user: User | None) -> User | None:
     """Return the user with the key added. Raises RequestError (409) if the user has a key of that name."""
     if user is None:
         return None
-    if any(each.id == key.id for each in user.authkeys):
+    if any(authkey.id == key.id for authkey in user.authkeys):
         members = {"field": "id", "value": key.id, "allowed": "a name that no key of this user has"}
         raise RequestError(409, f"{user.name} already has a key {key.id}: revoke it first", members)
     if len(user.authkeys) >= MAX_KEYS_PER_USER:

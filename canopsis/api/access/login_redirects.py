@@ -45,11 +45,11 @@ class LoginMethodInfo(msgspec.Struct):
 @resource.get("/login", "List the login methods.", role=None, answer=LoginMethodInfo, paged=True)
 def list_login_methods(call: Call) -> Response:
     found = []
-    for each in call.site.login_methods.logins:
-        if isinstance(each, PasswordChecker):
-            found.append(LoginMethodInfo(each.source, "password", f"{PREFIX}/login"))
+    for login in call.site.login_methods.logins:
+        if isinstance(login, PasswordChecker):
+            found.append(LoginMethodInfo(login.source, "password", f"{PREFIX}/login"))
         else:
-            found.append(LoginMethodInfo(each.source, "redirect", f"{PREFIX}/login/{each.source}"))
+            found.append(LoginMethodInfo(login.source, "redirect", f"{PREFIX}/login/{login.source}"))
     return many(found)
 
 

@@ -69,7 +69,7 @@ _RESPONSES = {
 def parameters_of(action: EventType) -> type[ActionBody]:
     """Build the Struct for an action's parameters: the message, plus the fields specific to its event type."""
     base = CommentBody if "output" in action.required else ActionBody
-    known = {each.name: each for each in msgspec.structs.fields(action.struct)}
+    known = {field.name: field for field in msgspec.structs.fields(action.struct)}
     fields: list[Any] = []
     for name, own in action.fields.items():
         kind: Any = Annotated[known[name].type, _meta(known[name].type, own.help, dict(own.schema))]
@@ -133,7 +133,7 @@ def _declare(resource: Resource, thing: ItemLookup, action: EventType) -> None:
         return _publish_events(call, alarm, events)
 
     act.__name__ = action.name
-    is_optional = all(each.default is not msgspec.NODEFAULT for each in msgspec.structs.fields(kind))
+    is_optional = all(field.default is not msgspec.NODEFAULT for field in msgspec.structs.fields(kind))
     resource.post(
         f"/alarms/<alarm_id>/{action.name}",
         action.summary,
@@ -194,15 +194,16 @@ def _publish_events(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) 
     """
     own = call.body.event_id or call.backend.new_id()
     ids = {
-        each["alarm_id"]: blake2b(f"{own} {each['alarm_id']}".encode(), digest_size=16).hexdigest() for each in events
+        event["alarm_id"]: blake2b(f"{own} {event['alarm_id']}".encode(), digest_size=16).hexdigest()
+        for event in events
     }
     ids[named.id] = own
     try:
-        event_intake.publish([each | {"event_id": ids[each["alarm_id"]]} for each in events], call.backend)
+        event_intake.publish([event | {"event_id": ids[event["alarm_id"]]} for event in events], call.backend)
     except RequestError as error:
         error.members["event_id"] = own
         raise
-    return many([AcceptedAction(each["alarm_id"], ids[each["alarm_id"]]) for each in events], status=202)
+    return many([AcceptedAction(event["alarm_id"], ids[event["alarm_id"]]) for event in events], status=202)
 
 
 def reason_to_reject(

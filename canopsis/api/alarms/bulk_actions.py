@@ -154,7 +154,11 @@ def _ensure_task(
 
 def _new_task(call: Call, given: BulkAction, parameters: Mapping[str, Any], cause: Alarm | None) -> Document:
     # The filter may also match the root cause, which cannot be grouped under itself.
-    ids = [each for each in _selected_ids(call, given) if given.filter is None or cause is None or each != cause.id]
+    ids = [
+        selected_id
+        for selected_id in _selected_ids(call, given)
+        if given.filter is None or cause is None or selected_id != cause.id
+    ]
     if given.with_followers:
         named = set(given.alarm_ids or ())
         rejection_reason = group_rejection_check(ACTIONS[given.action], parameters, named=named, cause=cause)
@@ -203,7 +207,9 @@ def _selected_ids(call: Call, given: BulkAction) -> Sequence[str]:
 
 
 def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection) -> list[str]:
-    known = {each.id: each for each in call.ask(alarms.summaries_by_ids, ids) if call.reaches(each.entity_id)}
+    known = {
+        summary.id: summary for summary in call.ask(alarms.summaries_by_ids, ids) if call.reaches(summary.entity_id)
+    }
     found = members.expand_with_followers(call, [known[each] for each in ids if each in known], rejection_reason)
     return [each.id for each in found] + [each for each in ids if each not in known]
 
@@ -238,7 +244,9 @@ class _TaskPublisher:
     def _events(self, begin: int) -> Iterator[dict[str, Any]]:
         action, ids = ACTIONS[self.task["action"]], self.task["alarm_ids"][begin : begin + _CHUNK_SIZE]
         known = {
-            each.id: each for each in self.call.ask(alarms.summaries_by_ids, ids) if self.call.reaches(each.entity_id)
+            summary.id: summary
+            for summary in self.call.ask(alarms.summaries_by_ids, ids)
+            if self.call.reaches(summary.entity_id)
         }
         given: BulkAction = self.call.body
         named = set(given.alarm_ids or ())

@@ -200,7 +200,7 @@ def _predict(call: Call, paged_alarm_id: str, *, addresses: Sequence[str], owner
         alarm_id=paged_alarm_id,
         display_name=display_name(paged_alarm_id),
         event_id=call.backend.new_id(),
-        recipients=list(dict.fromkeys(mask_addresses(each.label) for each in destinations.values())),
+        recipients=list(dict.fromkeys(mask_addresses(destination.label) for destination in destinations.values())),
         missing=[verdict_at(rule.BY_HAND, call.now, each) for each in audience.missing],
         is_fallback=bool(fallback),
     )

@@ -75,7 +75,9 @@ def declare(resource: Resource, thing: ItemLookup) -> None:
 def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     call.changes["after"] = call.body
     if stored_rule(call, KIND.name, receiver) is None:
-        known = bounded(", ".join(each.id for each in _list_trackers(call))) or "none yet: make one (kind: receiver)"
+        known = (
+            bounded(", ".join(tracker.id for tracker in _list_trackers(call))) or "none yet: make one (kind: receiver)"
+        )
         allowed = f"the id of a receiver; those that make tickets or page: {known}"
         advice = "" if _list_trackers(call) else "Add a receiver for your ticket system or pager under Receivers"
         raise InputError("receiver", receiver, allowed, problem="{value} was not found", advice=advice)
@@ -90,7 +92,7 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
 def _rejection_reason(call: Call, alarm: Alarm, receiver: str) -> str:
     if not alarm.open:
         return "it is resolved"
-    if numbers := [each.number for each in alarm.tickets if each.system == receiver and each.number]:
+    if numbers := [ticket.number for ticket in alarm.tickets if ticket.system == receiver and ticket.number]:
         return f"it has the ticket {numbers[-1]} there"
     if any(each.rule == BY_HAND and each.was_sent_to(receiver) for each in call.ask(notices.of_alarms, [alarm.id])):
         return "it was sent before; its notification shows the result, and can be retried if it failed"

@@ -32,12 +32,12 @@ class LoginMethods:
     @property
     def redirects(self) -> dict[str, RedirectLogin]:
         """The login methods that redirect to an identity provider, by name."""
-        return {each.source: each for each in self.logins if isinstance(each, RedirectLogin)}
+        return {login.source: login for login in self.logins if isinstance(login, RedirectLogin)}
 
     @property
     def accept_passwords(self) -> bool:
         """Whether any enabled login method accepts a user name and password."""
-        return any(isinstance(each, PasswordChecker) for each in self.logins)
+        return any(isinstance(login, PasswordChecker) for login in self.logins)
 
     def session(self) -> Sessions:
         """Return the session manager. Raises RequestError (404) if logging in is turned off."""
@@ -61,7 +61,7 @@ def build_login_methods(parts: LoginContext) -> LoginMethods:
 
 def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
     """Return the login methods that check passwords. If there are none, HTTP Basic uses the local accounts."""
-    found = [each for each in logins if isinstance(each, PasswordChecker)]
+    found = [login for login in logins if isinstance(login, PasswordChecker)]
     return found or [local.LocalUsers()]
 
 

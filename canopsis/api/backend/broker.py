@@ -77,14 +77,14 @@ class _Link:
         self.publisher.flush(CONFIRM_TIMEOUT, keep_open=True)
 
     def _send(self, messages: Sequence[Publication]) -> None:
-        for each in messages:
+        for message in messages:
             self.publisher.send(
-                each.exchange,
-                each.routing_key,
-                each.body,
-                message_id=each.message_id,
-                headers=each.headers,
-                content_type=each.content_type,
+                message.exchange,
+                message.routing_key,
+                message.body,
+                message_id=message.message_id,
+                headers=message.headers,
+                content_type=message.content_type,
             )
 
     def close(self) -> None:
@@ -294,4 +294,4 @@ def _close(link: _Link | None) -> None:
 
 
 def _bytes_of(messages: Sequence[Publication]) -> int:
-    return sum(len(each.body) for each in messages)
+    return sum(len(message.body) for message in messages)

@@ -142,7 +142,10 @@ class Readiness:
             chain = [each for each in chain if each.name != RUNNER]
             chain += [each for each in self._stored_chain() if each.name == RUNNER]
         errors = {"rabbitmq-server": broker_error, "mongodb": database_error}
-        shown = [_merge(each, errors[each.name], look if each.name == "rabbitmq-server" else None) for each in servers]
+        shown = [
+            _merge(server, errors[server.name], look if server.name == "rabbitmq-server" else None)
+            for server in servers
+        ]
         facts = replace(stored, servers=shown, chain=chain, queues=self._queues(look), logins=self._logins())
         return facts, instances, look
 
@@ -161,7 +164,7 @@ class Readiness:
         try:
             instances = ask(leases.all_instances)
             facts = HealthFacts(
-                instances=[instance_of(each) for each in instances],
+                instances=[instance_of(instance) for instance in instances],
                 kinds=ask(rules.kinds_in_use, health.ENGINES_OF_KIND),
                 schema=(ask(schema.version), schema.VERSION),
                 letters=DeadLetterSummary(*ask(dead_letters.recent, health.DEAD_LETTER_WINDOW)),
@@ -221,11 +224,11 @@ class Readiness:
         consumers = [process for process in self._known_chain() if process.queues]
         if not consumers:
             return []
-        instances = [instance_of(each) for each in self._backend.database.ask(leases.all_instances)]
+        instances = [instance_of(instance) for instance in self._backend.database.ask(leases.all_instances)]
 
         reasons = []
         for process in consumers:
-            own = [each for each in instances if each.process == process.name]
+            own = [instance for instance in instances if instance.process == process.name]
             is_running = any(each.running for each in own)
             # This does not depend on earlier requests, which another process of the web server may have served.
             silent_for = min((each.age for each in own), default=0.0)

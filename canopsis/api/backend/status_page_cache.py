@@ -68,7 +68,7 @@ class PageContent:
     @cached_property
     def without_measurements(self) -> PageContent:
         """The content to show once its measured states are too old to be trusted."""
-        return replace(self, rows=[replace(each, measured="no_data") for each in self.rows], rendered={})
+        return replace(self, rows=[replace(row, measured="no_data") for row in self.rows], rendered={})
 
 
 class StatusPageCache:
@@ -120,16 +120,16 @@ class StatusPageCache:
         current = states.current(db, page.service_ids, now) if known_until else {}
         incidents, spans = recent_incidents(status_pages.updates(db, page_id), now), day_spans(page.timezone, now)
         rows = []
-        for each in page.services:
-            health = current[each.business_service].health if each.business_service in current else NOT_EVALUATED
+        for service in page.services:
+            health = current[service.business_service].health if service.business_service in current else NOT_EVALUATED
             # Pages can share a business service. Only one of them reads its 90 days of history.
             with self._days_lock:
-                days = self._days.get(f"{each.business_service} {page.timezone}", DAYS_SECONDS) or []
+                days = self._days.get(f"{service.business_service} {page.timezone}", DAYS_SECONDS) or []
             measured = condition_of(health.status)
-            rows.append(build_row(each, measured=measured, days=days, spans=spans, incidents=incidents))
+            rows.append(build_row(service, measured=measured, days=days, spans=spans, incidents=incidents))
         windows = [*planned_work.windows_naming(db, page.service_ids, now), *self._windows_on_members(db, page, now)]
         # A window that is in both lists has all its business services in the second.
-        windows_by_id = {each["id"]: each for each in windows}
+        windows_by_id = {window["id"]: window for window in windows}
         return PageContent(
             page=page,
             link_key=status_pages.link_key(db, page_id),

@@ -65,7 +65,7 @@ def _children(document: Mapping[str, Any] | None) -> list[str]:
     """Return the ids of the business services that a definition lists as members. The definition may be invalid."""
     members = document.get("members") if document else None
     named = (
-        (each.get("business_service") for each in members if isinstance(each, dict))
+        (member.get("business_service") for member in members if isinstance(member, dict))
         if isinstance(members, list)
         else ()
     )
@@ -144,9 +144,9 @@ def _require_unused(call: Call, service_id: str) -> None:
     if _PARENTS not in call.cache:
         call.cache[_PARENTS] = _parents(call)
     parents = call.cache[_PARENTS].get(service_id, ())
-    using = [f"business service {each}" for each in parents if stored_rule(call, KIND.name, each)]
+    using = [f"business service {parent}" for parent in parents if stored_rule(call, KIND.name, parent)]
     for page in stored_rules(call, status_page.KIND.name)[status_page.KIND.name]:
-        if any(each["business_service"] == service_id for each in page["services"]):
+        if any(service["business_service"] == service_id for service in page["services"]):
             using.append(f"status page {page['id']}")
     if using:
         allowed = f"a business service that nothing uses; first change {bounded(', '.join(sorted(using)))}"

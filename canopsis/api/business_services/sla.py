@@ -137,7 +137,7 @@ def report(call: Call) -> Response:
     past = History(versions, transitions, revisions[number - 1])
 
     pieces = list(past.pieces(frame.measured))
-    found = [(int(totals_of(each, frame.measured).down), each) for each in outages(pieces)]
+    found = [(int(totals_of(outage, frame.measured).down), outage) for outage in outages(pieces)]
     counted = [(seconds, each) for seconds, each in found if seconds]
     longest = sorted(counted, key=lambda each: -each[0])[:MAX_OUTAGES]
     outages_deleted = service is None and _is_past_retention(call, service_id, frame.measured.start)
@@ -161,7 +161,11 @@ def report(call: Call) -> Response:
             outages_deleted=outages_deleted,
             proposals=proposed[:MAX_OUTAGES],
             corrections=list(past.corrections),
-            changes=[DefinitionChange(each.since, each.author) for each in versions[1:] if start <= each.since < stop],
+            changes=[
+                DefinitionChange(version.since, version.author)
+                for version in versions[1:]
+                if start <= version.since < stop
+            ],
         )
     )
 
@@ -225,7 +229,7 @@ def _describe_periods(
     described = []
     for seconds, pieces in sorted(found, key=lambda each: each[1][0].start):
         health = healths.get(began[pieces[0].start])
-        causes = [each for each in health.members if each.is_cause] if health else []
+        causes = [member for member in health.members if member.is_cause] if health else []
         described.append(Outage(int(pieces[0].start), int(pieces[-1].stop), seconds, causes))
     return described
 

@@ -80,7 +80,7 @@ def tree(call: Call) -> Response:
         return one(_live_level(call, definitions.parse_definition(stored), query.limit))
     past = call.ask(history.state_at, stored["id"], min(query.at, call.now))
     health = NOT_EVALUATED if past is None else past.health
-    return one(_level(health, [TreeMember(**structs.asdict(each)) for each in health.members[: query.limit]]))
+    return one(_level(health, [TreeMember(**structs.asdict(member)) for member in health.members[: query.limit]]))
 
 
 def preview(call: Call) -> Response:

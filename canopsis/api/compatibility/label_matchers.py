@@ -93,7 +93,7 @@ def one_of(name: str, values: Sequence[str]) -> Matcher:
     """Return a matcher that accepts exactly the given values of a label."""
     if len(values) == 1:
         return Matcher(name, values[0])
-    return Matcher(name, "|".join(re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", each) for each in values), is_regex=True)
+    return Matcher(name, "|".join(re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", value) for value in values), is_regex=True)
 
 
 def read(given: str) -> Matcher:
@@ -146,7 +146,7 @@ def _label_of(info: object) -> str:
 
 def pattern_of(matchers: Sequence[Matcher]) -> Pattern:
     """Convert label matchers to a pattern that selects the alarms matching all of them. Raises InputError."""
-    return _all_of([_clause(each) for each in matchers])
+    return _all_of([_clause(matcher) for matcher in matchers])
 
 
 def derived_pattern_of(matchers: Sequence[Matcher]) -> Pattern:
@@ -154,7 +154,7 @@ def derived_pattern_of(matchers: Sequence[Matcher]) -> Pattern:
 
     Earlier releases stored silences in this form. Raises InputError.
     """
-    return _all_of([_derived_clause(each) for each in matchers])
+    return _all_of([_derived_clause(matcher) for matcher in matchers])
 
 
 def _all_of(clauses: list[Pattern]) -> Pattern:

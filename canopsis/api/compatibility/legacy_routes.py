@@ -72,7 +72,7 @@ resource.post(
     },
 )
 def autologin(call: Call) -> Response:
-    keys = next((each for each in call.site.providers if isinstance(each, AuthKeys)), None)
+    keys = next((provider for provider in call.site.providers if isinstance(provider, AuthKeys)), None)
     if keys is None:
         raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]; add it there")
     user, key = keys.holder(call.path["key"], request)

@@ -66,7 +66,7 @@ def window_of(wanted: SubmittedSilence, start: float, stop: float, old: Document
     if old and wanted.matchers == matchers_of(old):
         return old | times | description
     rest = {name: value for name, value in old.items() if name not in _COVERAGE_FIELDS}
-    matcher_texts = [each.text() for each in wanted.matchers]
+    matcher_texts = [matcher.text() for matcher in wanted.matchers]
     return rest | _coverage(wanted.matchers) | {"matchers": matcher_texts} | times | description
 
 
@@ -111,7 +111,7 @@ def matchers_of(window: Document) -> list[Matcher]:
     """
     covers = {name: window[name] for name in _COVERAGE_FIELDS if window.get(name)}
     with suppress(InputError):
-        sent = [read(each) for each in window.get("matchers", ())]
+        sent = [read(matcher) for matcher in window.get("matchers", ())]
         if covers in (_coverage(sent), _earlier_coverage(sent)):
             return sent
     for name, label in _LIST_LABELS.items():

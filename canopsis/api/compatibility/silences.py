@@ -83,7 +83,12 @@ def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
 
     It passes if it has an identical matcher, or if it selects a literal value of that label which ``wanted`` accepts.
     """
-    named = (value for each in matchers if each.name == wanted.name and each.is_equal for value in each.listed() or ())
+    named = (
+        value
+        for matcher in matchers
+        if matcher.name == wanted.name and matcher.is_equal
+        for value in matcher.listed() or ()
+    )
     return wanted in matchers or any(map(wanted.test(), named))
 
 
@@ -115,11 +120,13 @@ def _not_found_error(silence_id: str) -> RequestError:
 def _create_or_update(call: Call) -> Response:
     wanted: SubmittedSilence = call.body
     start, stop = _times(wanted, call.now)
-    if all([each.test()("") for each in wanted.matchers]):  # noqa: C419 - validate every regex
+    if all([matcher.test()("") for matcher in wanted.matchers]):  # noqa: C419 - validate every regex
         allowed = "at least one that demands a label"
         problem = "{value} would match every alert"
         advice = "Add a matcher that requires a label"
-        raise InputError("matchers", [each.text() for each in wanted.matchers], allowed, problem=problem, advice=advice)
+        raise InputError(
+            "matchers", [matcher.text() for matcher in wanted.matchers], allowed, problem=problem, advice=advice
+        )
     if wanted.id and (window := windows.get_if_readable(call, wanted.id)):
         return bare(SilenceId(_change(call, wanted, window, start, stop)))
     snoozed = snoozes.alarms_of(call, wanted.id) if wanted.id else []

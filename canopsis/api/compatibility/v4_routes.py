@@ -63,9 +63,9 @@ def send(call: Call) -> Response:
     validated = event_intake.validate_events(given, call.backend, scaled, event_intake.sender_of(call))
     if validated.taken:
         event_intake.send(validated, call.backend, scaled)
-    errors = [each for each in validated.results if each["status"] == "refused"]
+    errors = [result for result in validated.results if result["status"] == "refused"]
     sent = [msgspec.Raw(encode(each.raw)) for each in validated.taken]
-    failed = [msgspec.Raw(encode(given[int(str(each["index"]))])) for each in errors]
+    failed = [msgspec.Raw(encode(given[int(str(error["index"]))])) for error in errors]
     return bare({"sent_events": sent, "failed_events": failed, "retry_events": [], "errors": errors})
 
 

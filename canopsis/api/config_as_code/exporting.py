@@ -43,7 +43,9 @@ class ExportedKind(msgspec.Struct, omit_defaults=True):
 def export_config(call: Call, *, secrets: bool) -> list[ExportedKind]:
     """Export the requested item kinds. Raises RequestError if an explicitly requested kind is not readable."""
     named = call.query.kind
-    return [_export_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]
+    return [
+        _export_kind(call, section, secrets) for section in sections().values() if not named or section.name in named
+    ]
 
 
 def _export_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:

@@ -211,7 +211,7 @@ def _in_order(
         while is_mutual and (accepted := [step for step in steps if step.change.action != "refuse"]):
             yield from accepted
             refused = groupby((step.change for step in steps if step.change.action == "refuse"), lambda one: one.kind)
-            steps = [step for kind, changes in refused for step in plan(kind, {each.id for each in changes})]
+            steps = [step for kind, changes in refused for step in plan(kind, {change.id for change in changes})]
         yield from steps
 
 
@@ -243,6 +243,9 @@ def _changed_fields(section: Section, before: Document, after: Document) -> list
     shown = section.crud.masked
     struct: type = section.crud.kind
     defaults = {name: value for name, value in defaults_of(struct).items() if value is not None}
-    visible = {each.field: each for each in differences({**defaults, **shown(before)}, {**defaults, **shown(after)})}
+    visible = {
+        difference.field: difference
+        for difference in differences({**defaults, **shown(before)}, {**defaults, **shown(after)})
+    }
     real = differences({**defaults, **before}, {**defaults, **after})
     return [visible.get(each.field) or Difference(each.field, secret=True) for each in real]

@@ -45,7 +45,7 @@ def get(db: Store, name: str) -> Document | None:
 
 
 def _with_ping_status(db: Store, heartbeats: Sequence[Document]) -> list[Document]:
-    ids = [id_of(each.get("component", HOST), each["id"]) for each in heartbeats]
+    ids = [id_of(heartbeat.get("component", HOST), heartbeat["id"]) for heartbeat in heartbeats]
     known = entities.by_ids(db, ids)
     return [each | _ping_status(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
 

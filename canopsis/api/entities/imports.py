@@ -294,7 +294,7 @@ def _read(
 def _without_links(edit: Edit, links: Collection[ParentLink]) -> Edit:
     if not edit.facts.get("parents"):
         return edit
-    kept = [each for each in edit.facts["parents"] if (edit.id, id_of(each)) not in links]
+    kept = [parent for parent in edit.facts["parents"] if (edit.id, id_of(parent)) not in links]
     return msgspec.structs.replace(edit, facts=edit.facts | {"parents": kept or None})
 
 
@@ -339,7 +339,7 @@ def _import_error(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> Req
 
 def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
     outcomes = call.ask(edits.apply, batch.edits, EditOptions(call.now, batch.origin, batch.dry_run), call.weigh)
-    shown = [each for each in outcomes if each.outcome != "unchanged"]
+    shown = [outcome for outcome in outcomes if outcome.outcome != "unchanged"]
     report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
     call.changes["after"] = _audit_options(batch) | {"counts": report.counts}
     if not batch.dry_run:
@@ -354,7 +354,7 @@ def _existed(outcome: EntityOutcome) -> bool:
 
 
 def _after(outcome: EntityOutcome) -> dict[str, Any] | None:
-    return None if outcome.outcome == "deleted" else {each.fact: each.after for each in outcome.changes}
+    return None if outcome.outcome == "deleted" else {change.fact: change.after for change in outcome.changes}
 
 
 def _audit_options(batch: _Batch) -> dict[str, Any]:
@@ -362,4 +362,4 @@ def _audit_options(batch: _Batch) -> dict[str, Any]:
 
 
 def _counts(outcomes: list[EntityOutcome]) -> dict[str, int]:
-    return dict.fromkeys(_OUTCOMES, 0) | Counter(each.outcome for each in outcomes)
+    return dict.fromkeys(_OUTCOMES, 0) | Counter(outcome.outcome for outcome in outcomes)

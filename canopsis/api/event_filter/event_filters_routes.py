@@ -66,9 +66,9 @@ def _dry_run(call: Call, filters: Filters) -> list[Document]:
     now = call.now
     subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(body.events)]
     subjects += [_event(_load_event(call, name), f"event_ids: {name}", now) for name in body.event_ids]
-    ids = [each.entity_id for each in subjects]
+    ids = [subject.entity_id for subject in subjects]
     stored = call.ask(entities.by_ids, entities.with_host_ids(ids)) if filters.fields.intersection(FACTS) else {}
-    return [explain(filters, each, now, entities.facts_of(each.entity_id, stored)) for each in subjects]
+    return [explain(filters, subject, now, entities.facts_of(subject.entity_id, stored)) for subject in subjects]
 
 
 DryRunRoute(KIND, DryRunBody, FilterResult, _dry_run).declare(

@@ -250,7 +250,7 @@ def _receipt_fields(raw: Mapping[str, Any], event: Event, *, event_id: str, now:
 
 
 def _rejection_error(validated: ValidatedBatch) -> RequestError:
-    errors = [each for each in validated.results if each["status"] == "refused"][:MAX_DETAILED_ERRORS]
+    errors = [result for result in validated.results if result["status"] == "refused"][:MAX_DETAILED_ERRORS]
     first, total = errors[0], len(validated.results)
     detail = f"{validated.refused} of {total} events are refused, nothing is published; the first: {first['detail']}"
     members = {name: first[name] for name in ("index", "field", "value", "allowed")}

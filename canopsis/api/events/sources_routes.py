@@ -62,7 +62,9 @@ _SEGMENTS = {"kind": "Kind of source.", "name": "Name of the source: the `connec
 
 @resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, paged=True, bounded=True)
 def list_source_kinds(_call: Call) -> Response:
-    return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all_sources()])
+    return many(
+        [SourceInfo(source.kind, source.summary, f"/api/v1/sources/{source.kind}/NAME") for source in _all_sources()]
+    )
 
 
 for _name, _why in sources().broken.items():
@@ -180,5 +182,5 @@ def _declare(suffix: str) -> None:
     )(take)
 
 
-for _suffix in ("", *sorted({suffix for each in _all_sources() for suffix in each.suffixes})):
+for _suffix in ("", *sorted({suffix for source in _all_sources() for suffix in source.suffixes})):
     _declare(_suffix)

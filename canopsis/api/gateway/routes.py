@@ -153,12 +153,12 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
     try:
         messages: list[Message] = msgspec.json.decode(call.content.data)
         msgspec.convert(messages, Annotated[list[GatewayMessage], Meta(max_length=MAX_MESSAGES)])
-        from_zabbix = [each for each in messages if each["kind"] == "zabbix"]
+        from_zabbix = [message for message in messages if message["kind"] == "zabbix"]
         polled = msgspec.convert(from_zabbix, list[PolledChange], strict=False)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         allowed = f"a list of at most {MAX_MESSAGES} messages of a gateway"
         raise InputError.malformed("body", str(error), allowed) from None
-    return [each for each in messages if each["kind"] != "zabbix"], polled
+    return [message for message in messages if message["kind"] != "zabbix"], polled
 
 
 def _oid_names(call: Call) -> Mapping[str, str]:

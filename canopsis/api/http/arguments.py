@@ -47,7 +47,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     if kind is None:
         return {}
     fields = msgspec.structs.fields(kind)
-    found = {each.name: _parameter(each) for each in fields if each.name not in _INTERNAL_FIELDS}
+    found = {field.name: _parameter(field) for field in fields if field.name not in _INTERNAL_FIELDS}
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sort_parameter(kind.LIST), _LIMIT, _START, _AFTER if kind.LIST.by_key else _AFTER_OFFSET
         found |= {each.name: each for each in paging}
@@ -173,9 +173,9 @@ def _expand_search(
     filters_or_tags = []
     for name, terms in tag_terms.items():
         own_parameters = MultiDict(search.read(" ".join(terms), search_filters(kind)))
-        for each in list(own_parameters):
+        for parameter in list(own_parameters):
             # ``team=a&q=team:b`` means either team, as any repeated parameter does.
-            own_parameters.setlistdefault(each).extend(parameters.poplist(each))
+            own_parameters.setlistdefault(parameter).extend(parameters.poplist(parameter))
         own_parameters[_LITERAL] = parameters.get(_LITERAL, "false")
         try:
             as_filter = read(kind, own_parameters, now)
@@ -221,7 +221,7 @@ def check_encoding(query: bytes) -> None:
 def _value(parameter: Parameter, texts: Sequence[str], now: float) -> Any:  # noqa: ANN401 - each parameter has its type
     try:
         if parameter.many:
-            return [item for each in texts for item in parameter.read(each, now)]
+            return [item for text in texts for item in parameter.read(text, now)]
         if len(texts) > 1:
             raise InputError(parameter.name, texts[1], "one value", problem="it is given more than once")
         return parameter.read(texts[0], now)

@@ -278,9 +278,11 @@ class Endpoint:
 def lowest_roles(endpoints: Sequence[Endpoint]) -> dict[str, BuiltInRole]:
     """Return the lowest built-in role for each right. Raises ValueError if two endpoints disagree about a right."""
     found: dict[str, BuiltInRole] = {}
-    for each in endpoints:
-        if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
-            raise ValueError(f"{each.method} {each.path}: {each.right} belongs to {found[each.right]} elsewhere")
+    for endpoint in endpoints:
+        if endpoint.right and endpoint.role and found.setdefault(endpoint.right, endpoint.role) != endpoint.role:
+            raise ValueError(
+                f"{endpoint.method} {endpoint.path}: {endpoint.right} belongs to {found[endpoint.right]} elsewhere"
+            )
     return found
 
 

@@ -265,7 +265,7 @@ class Crud(Generic[S, Q]):
             sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
         parsed = self._parse(self.fill(call, sent, found))
         if strict and (ambiguities := self.ambiguities(parsed)):
-            stored = {(each.value, each.allowed) for each in self._stored_ambiguities(found)}
+            stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(found)}
             for error in ambiguities:
                 if (error.value, error.allowed) not in stored:
                     raise error
@@ -295,7 +295,7 @@ class Crud(Generic[S, Q]):
 @cache
 def with_optional_id(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:
     """Return a subclass of a struct with an optional id, for ids that come from the path or are generated."""
-    [key] = [each.type for each in msgspec.structs.fields(kind) if each.name == KEY]
+    [key] = [field.type for field in msgspec.structs.fields(kind) if field.name == KEY]
     return msgspec.defstruct(
         f"{kind.__name__}There", [(KEY, key, msgspec.field(default_factory=str))], bases=(kind,), kw_only=True
     )

@@ -116,8 +116,10 @@ def _validate_fields(call: Call, incident: StoredIncident, sent: MajorIncidentCh
         if not 0 <= incident.declared - fields["began"] <= _YEAR:
             raise InputError("began", sent.began.isoformat(), "a time in the year before the incident was declared")
     if sent.business_services is not None:
-        check_services(call, [each for each in sent.business_services if each not in incident.business_services])
-        hidden = [each for each in incident.business_services if not may_see_service(call, each)]
+        check_services(
+            call, [service for service in sent.business_services if service not in incident.business_services]
+        )
+        hidden = [service for service in incident.business_services if not may_see_service(call, service)]
         fields["business_services"] = sorted({*sent.business_services, *hidden})
     return fields
 

@@ -52,5 +52,5 @@ def publish(call: Call) -> Response:
 
 def _find_public_id(call: Call, incident: StoredIncident, page_id: str) -> str:
     """Return the id that the incident has on a page, or "" if it has no update there, or all were withdrawn."""
-    own = {each.incident for each in incident.publications if each.page == page_id}
-    return next((each.incident for each in call.ask(status_pages.updates, page_id) if each.incident in own), "")
+    own = {publication.incident for publication in incident.publications if publication.page == page_id}
+    return next((update.incident for update in call.ask(status_pages.updates, page_id) if update.incident in own), "")

@@ -77,8 +77,8 @@ def may_see_service(call: Call, service_id: str) -> bool:
 
 def visible_part(call: Call, stored: Document) -> MajorIncident:
     incident = msgspec.convert(stored, MajorIncident)
-    incident.alarms = [each for each in incident.alarms if has_right(call, "alarms:read", each.entity_id)]
-    incident.business_services = [each for each in incident.business_services if may_see_service(call, each)]
+    incident.alarms = [alarm for alarm in incident.alarms if has_right(call, "alarms:read", alarm.entity_id)]
+    incident.business_services = [service for service in incident.business_services if may_see_service(call, service)]
     incident.downtimes = [each for each in incident.downtimes if may_see_service(call, each.business_service)]
     if not incident.open:
         incident.ongoing_on = sorted({entry.page for entry in incident.publications if _is_ongoing(call, entry)})

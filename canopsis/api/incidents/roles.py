@@ -65,7 +65,7 @@ def _find_person(call: Call, address: str) -> Contact:
         raise InputError("to", address, allowed)
     site = directory(call).with_ladders
     audience = site.audience([address], (), call.now)
-    contact_ids = {each.contact for each in audience.destinations.values() if each.contact}
+    contact_ids = {destination.contact for destination in audience.destinations.values() if destination.contact}
     if not contact_ids:
         raise InputError("to", address, allowed, problem="{value} reaches nobody now", advice="Choose somebody else")
     if len(contact_ids) > 1:
@@ -77,7 +77,9 @@ def _send_page(call: Call, incident: StoredIncident, *, addresses: list[str], me
     """Page about a failing alarm of the incident, or else about a new one: only then is a page followed up."""
     alarm_ids = [*incident.alarm_ids, *(each.alarm_id for each in incident.alarms)]
     usable = [
-        each for each in call.ask(alarms.summaries_by_ids, alarm_ids) if has_right(call, "alarms:act", each.entity_id)
+        summary
+        for summary in call.ask(alarms.summaries_by_ids, alarm_ids)
+        if has_right(call, "alarms:act", summary.entity_id)
     ]
     if failing := [each for each in usable if each.open and each.state and not each.cancel]:
         alarm = min(failing, key=lambda each: alarm_ids.index(each.id))

@@ -102,10 +102,10 @@ class KeyedAlerts:
     def store(self) -> tuple[list[Raw], ValidatedBatch]:
         """Store the alerts whose events are valid. Return all events, not yet published, and the validation results."""
         call = self._call
-        events = [each.event for each in self._changes if each.event is not None]
+        events = [change.event for change in self._changes if change.event is not None]
         validated = intake.validate_events(events, call.backend, sender=intake.sender_of(call))
         results = iter(validated.results)
-        accepted = [each for each in self._changes if each.event is None or next(results)["status"] == "accepted"]
+        accepted = [change for change in self._changes if change.event is None or next(results)["status"] == "accepted"]
         if changed := {alert_id: alert for each in accepted for alert_id, alert in each.alerts.items()}:
             call.ask(keyed_alerts.put_all, changed, call.now)
         return events, validated

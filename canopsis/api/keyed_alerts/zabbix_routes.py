@@ -48,8 +48,8 @@ class ZabbixResult(msgspec.Struct, omit_defaults=True):
 )
 def receive(call: Call) -> Response:
     lines = list(islice(zabbix.events_in(call.content.data), MAX_EVENTS + 1))
-    events = [each for each in lines if isinstance(each, zabbix.ZabbixEvent)]
-    errors = [str(each) for each in lines if isinstance(each, InputError)]
+    events = [line for line in lines if isinstance(line, zabbix.ZabbixEvent)]
+    errors = [str(line) for line in lines if isinstance(line, InputError)]
     if len(lines) > MAX_EVENTS or not events:
         detail = errors[0] if errors else f"send 1 to {MAX_EVENTS} events; set the connector's records per message"
         raise RequestError(400, detail, {"field": "body", "error": detail})
@@ -60,7 +60,7 @@ def receive(call: Call) -> Response:
     for event in events:
         _apply(alerts, event)
     validated = alerts.send()
-    errors += [str(each.get("detail", "")) for each in validated.results if each["status"] == "refused"]
+    errors += [str(result.get("detail", "")) for result in validated.results if result["status"] == "refused"]
     # Zabbix takes 207 for a failure.
     return bare(ZabbixResult(len(lines) - len(errors), errors[0] if errors else ""))
 

@@ -83,8 +83,8 @@ def import_windows(call: Call) -> Response:
     results = [_plan(call, item, covers) for item in items]
     if not sent.dry_run:
         _store(call, results)
-    reports = [each.report for each in results]
-    refused = sum(each.outcome == "refused" for each in reports)
+    reports = [result.report for result in results]
+    refused = sum(report.outcome == "refused" for report in reports)
     return partial_success(reports, refused) if refused else many(reports)
 
 
@@ -153,7 +153,7 @@ def _compare_with_stored(call: Call, entries: Mapping[str, CalendarEntry]) -> li
     }
     stored_parts = call.ask(windows.current_ids, call.now, PART_ID_PATTERN)
     dropped = [
-        each for each in stored_parts if each not in entries and re.sub(PART_ID_PATTERN, r"\1", each) in changed_series
+        part for part in stored_parts if part not in entries and re.sub(PART_ID_PATTERN, r"\1", part) in changed_series
     ]
     return items + [
         _Item(window_id, CalendarEntry({"enabled": False}, title=window.get("reason", "")), window)
@@ -210,10 +210,12 @@ def _new_record(item: _Item, *, has_window: bool) -> ImportRecord | None:
 
 def _store(call: Call, results: Sequence[_Result]) -> None:
     stored = rules.RuleStore[MaintenanceWindow](KIND.name)
-    changed = [each.window for each in results if each.window is not None]
+    changed = [result.window for result in results if result.window is not None]
     batches = (changed[start : start + _BATCH_SIZE] for start in range(0, len(changed), _BATCH_SIZE))
     with budget.unlimited():
         pairs = [pair for batch in batches for pair in call.ask(stored.put_all, batch, call.user)]
     call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
     # Write the records after the windows. If this fails, the next import only repeats the same work.
-    call.ask(calendar_versions.put_all, {each.report.id: each.record for each in results if each.record is not None})
+    call.ask(
+        calendar_versions.put_all, {result.report.id: result.record for result in results if result.record is not None}
+    )

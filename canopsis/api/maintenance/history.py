@@ -57,7 +57,7 @@ def history_of(call: Call, entity: Document, requested: Period, seconds: float) 
 
 def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period) -> float:
     """Return when the entity first existed, limited to the requested range."""
-    first: float = min([entity.get("created", requested.start), *(each.created for each in alarms)])
+    first: float = min([entity.get("created", requested.start), *(alarm.created for alarm in alarms)])
     return min(max(first, requested.start), requested.stop)
 
 
@@ -67,4 +67,6 @@ def _silent_periods(call: Call, source_id: str, span: Period, seconds: float) ->
     That time is later than the start of ``span`` if reading takes more than ``seconds``.
     """
     alarms, complete = call.ask(histories.of_entity, alarm_entity_of_source(source_id), *span, seconds)
-    return [Period(each.start, each.stop) for each in intervals(span, alarms, ()) if each.state], complete
+    return [
+        Period(interval.start, interval.stop) for interval in intervals(span, alarms, ()) if interval.state
+    ], complete

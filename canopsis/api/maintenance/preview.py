@@ -89,13 +89,13 @@ def preview(call: Call) -> Response:
     WINDOWS.allow(call, window, None)
     # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
-    host_checks = [each.matches for each in call.rules(grouping_rule.KIND).rules if each.rule.by == "host"]
+    host_checks = [rule.matches for rule in call.rules(grouping_rule.KIND).rules if rule.rule.by == "host"]
     found = call.ask(coverage.find_covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
     hosts, worst = found.hosts(), [with_id(msgspec.convert(alarm, CoveredAlarm)) for alarm in found.worst]
     periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
         Preview(
-            [span_of(each) for each in periods],
+            [span_of(period) for period in periods],
             NameSample(len(hosts), nsmallest(MAX_ALARMS_SHOWN, hosts)),
             len(found.entities),
             CoveredAlarms(found.states.total(), found.states[STATES.index("critical")], worst),
@@ -110,7 +110,7 @@ def preview(call: Call) -> Response:
 def _not_excused(call: Call, window: MaintenanceWindow, covered: set[str], visible: Scope | None) -> NameSample:
     if not window.business_services or not window.with_members:
         return NameSample(0, [])
-    planned = {business_service_entity(each) for each in window.business_services}
+    planned = {business_service_entity(service) for service in window.business_services}
     sharing = call.ask(members.sharing_members, window.business_services) - call.ask(members.containers_of, planned)
     entity_ids = {name: business_service_entity(name) for name in sharing - set(window.business_services)}
     others = [
@@ -123,7 +123,7 @@ def _not_excused(call: Call, window: MaintenanceWindow, covered: set[str], visib
 
 
 def _sample_behind(entity_ids: Iterable[str]) -> EntitiesBehind:
-    names = [names_in(each) for each in entity_ids]
+    names = [names_in(entity_id) for entity_id in entity_ids]
     hosts = [host for kind, host, _ in names if kind == "component"]
     services = [f"{host}/{service}" for kind, host, service in names if kind == "resource"]
     return EntitiesBehind(
@@ -133,6 +133,6 @@ def _sample_behind(entity_ids: Iterable[str]) -> EntitiesBehind:
 
 
 def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
-    listed = {id_of(each): each for each in window.hosts} | {each: each for each in window.entities}
+    listed = {id_of(host): host for host in window.hosts} | {entity: entity for entity in window.entities}
     missing = call.ask(coverage.unknown_ids, list(listed))
     return NameSample(len(missing), [listed[each] for each in missing[:MAX_ALARMS_SHOWN]])

@@ -49,7 +49,7 @@ MAPPERS.declare(resource)
 
 def _dry_run(call: Call, mappers: Mappers) -> list[dict[str, Any]]:
     body: MapperDryRun = call.body
-    return [result for each in body.payloads for result in explain(mappers, each, body.source, call.now)]
+    return [result for payload in body.payloads for result in explain(mappers, payload, body.source, call.now)]
 
 
 DryRunRoute(KIND, MapperDryRun, MapperDryRunResult, _dry_run).declare(

@@ -81,14 +81,14 @@ def get_alarm(api: Operations, arguments: AlarmArguments) -> Document:
         result["runbook_url"] = runbook_url
 
     earlier = {"entity_id": alarm["entity_id"], "show": "resolved", "to": int(alarm["created"])}
-    steps = [each for each in reversed(alarm["steps"]) if each["type"] not in ("statusinc", "statusdec")]
+    steps = [step for step in reversed(alarm["steps"]) if step["type"] not in ("statusinc", "statusdec")]
     return result | {
         # The alarm's own count of followers includes those outside the caller's scope.
         "followers": _first_alarms(api, {"cause": alarm_id, "show": "open" if alarm["open"] else "all"}),
         "earlier": _first_alarms(api, earlier),
         "changes": list(map(_change_row, api.get_part("changes", f"{ALARM}/changes", alarm_id=alarm_id))),
         "runbooks": list(map(_runbook_row, api.get_part("runbooks", f"{ALARM}/runbooks", alarm_id=alarm_id))),
-        "history": [_pick(each, "t", "type", "author", "message") for each in steps[:_MAX_LISTED]],
+        "history": [_pick(step, "t", "type", "author", "message") for step in steps[:_MAX_LISTED]],
     }
 
 
@@ -128,11 +128,11 @@ def on_call(api: Operations, arguments: OnCallArguments) -> Document:
 
     # People ask for a team, whose rota may have any name.
     teams = api.get_part("teams", "/teams", {"limit": MAX_LIMIT})
-    teams = [each for each in teams if arguments.search.lower() in f"{each['id']} {each.get('name', '')}".lower()]
-    rotas = {each["rota"] for each in teams if each.get("rota")}
+    teams = [team for team in teams if arguments.search.lower() in f"{team['id']} {team.get('name', '')}".lower()]
+    rotas = {team["rota"] for team in teams if team.get("rota")}
     search = rotas.pop() if arguments.search and len(rotas) == 1 else arguments.search
     page = _page(api.get("/on-call", arguments.paging | {"search": search, "at": arguments.at}), arguments, row)
-    return page | {"teams": [_pick(each, "id", "name", "rota", "members") for each in teams[:_MAX_LISTED]]}
+    return page | {"teams": [_pick(team, "id", "name", "rota", "members") for team in teams[:_MAX_LISTED]]}
 
 
 def major_incidents(api: Operations, arguments: IncidentArguments) -> Document:
@@ -169,14 +169,18 @@ def business_services(api: Operations, arguments: BusinessServiceArguments) -> D
     ids = [each["id"] for each in page["data"]]
     figures = api.get("/sla", {"business_service": ids, "period": period})["data"] if ids else []
     slas = {
-        each["business_service"]: _pick(each, "start", "stop", "closed", "availability", "coverage", "target", "met")
-        | {"down_seconds": each["seconds"]["down"], "budget_left_seconds": each["budget_left"]}
-        for each in figures
+        figure["business_service"]: _pick(
+            figure, "start", "stop", "closed", "availability", "coverage", "target", "met"
+        )
+        | {"down_seconds": figure["seconds"]["down"], "budget_left_seconds": figure["budget_left"]}
+        for figure in figures
     }
 
     def row(service: Document) -> Document:
         health = service["health"] or {}
-        causes = [_pick(each, "name", "state", "alarm_id") for each in health.get("members", ()) if each["is_cause"]]
+        causes = [
+            _pick(member, "name", "state", "alarm_id") for member in health.get("members", ()) if member["is_cause"]
+        ]
         fields = _pick(service, "id", "name") | _pick(health, "state", "output", "maintenance")
         return fields | {"causes": causes[:_MAX_RELATED], "sla": slas.get(service["id"])}
 
@@ -249,7 +253,7 @@ def _change_row(change: Document) -> Document:
 
 def _runbook_row(runbook: Document) -> Document:
     def steps_of(run: Document) -> list[Document]:
-        return [_pick(each, "text", "link", "job", "state", "by", "reason") for each in run["steps"]]
+        return [_pick(step, "text", "link", "job", "state", "by", "reason") for step in run["steps"]]
 
     row = {"name": runbook["name"], "steps": steps_of(runbook)}
     if automatic := runbook["automatic_run"]:

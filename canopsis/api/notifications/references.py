@@ -117,7 +117,7 @@ def _to_references(item: Document) -> Iterator[Reference]:
 
 def _contact_references(item: Document) -> Iterator[Reference]:
     yield from _to_references(item)
-    yield from filter(None, (_reference_of(each["to"]) for each in item.get("channels", ())))
+    yield from filter(None, (_reference_of(channel["to"]) for channel in item.get("channels", ())))
 
 
 def _fallback_references(item: Document) -> Iterator[Reference]:

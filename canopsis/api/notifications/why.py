@@ -68,12 +68,12 @@ class _AlarmExplainer:
         self._rules = call.site.rules.current(KIND, call, fresh=True)
         self._targets = call.ask(read_rule_targets)
         causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
-        self._causes = [each for each in causes if call.reaches(each.entity_id)]
+        self._causes = [cause for cause in causes if call.reaches(cause.entity_id)]
         self._cause_name = "" if alarm.cause is None else alarm.cause.name
         self._is_cause_hidden = len(self._causes) < len(causes)
         # The state of the problem depends on the cause, even if the caller may not see it.
         self._stored_cause = next(iter(causes), None)
-        self._stored_notices = found = call.ask(notices.of_alarms, [alarm.id, *(each.id for each in causes)])
+        self._stored_notices = found = call.ask(notices.of_alarms, [alarm.id, *(cause.id for cause in causes)])
         self._alarm_notices = [each for each in found if each.alarm_id == alarm.id]
         self._grouping_rule_ids = {*rules_that_grouped(self._alarm_notices)}
         self._cause_notices = [each for each in found if each.alarm_id != alarm.id and self._causes]
@@ -82,10 +82,10 @@ class _AlarmExplainer:
         alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
         matched_rules = {each.rule.id: each for each in self._rules.matching_any(alerts)}
         (messages, is_truncated), events = self._messages(), self._events()
-        own = {each.rule: each for each in self._alarm_notices}
+        own = {notice.rule: notice for notice in self._alarm_notices}
         record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
         matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
-        notifying = [] if "rules" in withheld else [each for each in self._rules.rules if not each.rule.writes_back]
+        notifying = [] if "rules" in withheld else [rule for rule in self._rules.rules if not rule.rule.writes_back]
         others = [each for each in notifying if each.rule.id not in matching]
         return AlarmExplanation(
             alarm_id=alarm.id,
@@ -101,8 +101,8 @@ class _AlarmExplainer:
             next=record.next(),
             matching=sorted(matching),
             unmatched=[
-                applied_rules.explain_mismatch(each.rule, *(alerts if alarm.alerts else alerts[-1:]))
-                for each in others[:MAX_UNMATCHED_RULES]
+                applied_rules.explain_mismatch(other.rule, *(alerts if alarm.alerts else alerts[-1:]))
+                for other in others[:MAX_UNMATCHED_RULES]
             ],
             unmatched_total=len(others),
             timing=applied_rules.timing_of(alarm, self._timing_rules(), self._now),
@@ -142,7 +142,7 @@ class _AlarmExplainer:
             self._stored_notices,
             contact_names=self._contact_names,
             targets=self._targets,
-            matches_paging_rule=any(each.act.pages_any_match for each in matching_rules),
+            matches_paging_rule=any(rule.act.pages_any_match for rule in matching_rules),
         )
         return withhold_cause(found) if found is not None and found.through and self._is_cause_hidden else found
 
@@ -151,7 +151,7 @@ class _AlarmExplainer:
 
     def _events(self) -> list[EventTrail]:
         events = applied_rules.events_of(self._alarm)
-        named = [(each.event_id, each.t) for each in events]
+        named = [(event.event_id, event.t) for event in events]
         return applied_rules.with_trails(events, self._call.ask(event_log.trails, self._alarm.entity_id, named))
 
     def _messages(self) -> tuple[list[Delivery], bool]:
@@ -165,19 +165,19 @@ class _AlarmExplainer:
         return sorted(found, key=lambda each: each.created), is_truncated
 
     def _log(self) -> list[Finding]:
-        own = [found for each in self._alarm_notices for found in log_of(each)]
-        cause_notices = [each for each in self._cause_notices if each.rule in self._grouping_rule_ids]
-        more = [found for each in cause_notices for found in log_of(each, self._cause_name)]
+        own = [found for notice in self._alarm_notices for found in log_of(notice)]
+        cause_notices = [notice for notice in self._cause_notices if notice.rule in self._grouping_rule_ids]
+        more = [found for notice in cause_notices for found in log_of(notice, self._cause_name)]
         return sorted([*own, *more], key=lambda each: each.t)
 
     def _forecast(self) -> list[Finding]:
         call, alarm = self._call, self._alarm
-        waiting = [each for each in self._alarm_notices if each.phase is not Phase.CLOSED]
+        waiting = [notice for notice in self._alarm_notices if notice.phase is not Phase.CLOSED]
         if not waiting:
             return []
         known = [*waiting, *self._cause_notices]
         scenario = Scenario(
-            rules={each.rule.id: each for each in self._rules.rules},
+            rules={rule.rule.id: rule for rule in self._rules.rules},
             directory=self._directory,
             alarms=[alarm, *self._causes],
             notices=known,

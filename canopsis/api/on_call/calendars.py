@@ -83,7 +83,7 @@ def import_shifts(call: Call) -> Response:
         overrides.prune_overrides(overrides.replace_imported(found.overrides, new, now), now)
     else:
         change_overrides(call, found.id, lambda before: overrides.replace_imported(before, new, now))
-    refused = sum(each.outcome == "refused" for each in results)
+    refused = sum(result.outcome == "refused" for result in results)
     return partial_success(results, refused) if refused else many(results)
 
 

@@ -180,7 +180,7 @@ def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
 
 
 def _demand_choice(call: Call, person: Contact, address: str, field: str) -> None:
-    choices = [each.to for each in _list_choices(call, person)]
+    choices = [choice.to for choice in _list_choices(call, person)]
     if address not in choices:
         raise InputError(field, address, f"one of {', '.join(choices)}", problem="{value} is not available to you")
 
@@ -188,4 +188,4 @@ def _demand_choice(call: Call, person: Contact, address: str, field: str) -> Non
 def _own_destinations(call: Call) -> set[str | None]:
     person, _ = find_own_contact(call)
     site = directory(call)
-    return {site.destination_name(each.to, person) for each in _list_choices(call, person)}
+    return {site.destination_name(choice.to, person) for choice in _list_choices(call, person)}

@@ -95,7 +95,7 @@ def _normalize_for_export(rota: Rota) -> Rota:
 
     ``turns`` (which handovers advance the rotation) is made explicit, so that an import gives the same schedule.
     """
-    overrides = [each for each in rota.overrides if not each.by]
+    overrides = [override for override in rota.overrides if not override.by]
     return structs.replace(rota, overrides=overrides, turns=counting_of(rota) if rota.hours else None)
 
 

@@ -108,9 +108,9 @@ def list_on_call(call: Call) -> Response:
     at = _time(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
     rotas = [rota_with_absences(call, each) for each in page.data if "unusable" not in each]
-    names = names_of(call, (name for each in rotas for name in each.contacts(at)))
+    names = names_of(call, (name for rota in rotas for name in rota.contacts(at)))
     inactive = call.ask(inactive_contacts.find_ids) if rotas else ()
-    return page_of(page, [duty_of(each, at, names, inactive=inactive) for each in rotas])
+    return page_of(page, [duty_of(rota, at, names, inactive=inactive) for rota in rotas])
 
 
 @resource.get(

@@ -29,7 +29,7 @@ def read_attendance(call: Call) -> Attendance:
 
 def find_own_rota_ids(call: Call) -> set[str] | None:
     """Return the ids of the rotas that the caller may access, or None for all. Raises StoreError."""
-    return None if call.scope is None else {each.rota for each in _find_teams(call)}
+    return None if call.scope is None else {team.rota for team in _find_teams(call)}
 
 
 def is_own_rota(call: Call, rota_id: str) -> bool:
@@ -51,7 +51,7 @@ def find_own_people(call: Call) -> set[str] | None:
         return None
     stored = call.ask(rules.get_all, rota.KIND.name, rota_ids).values()
     rotas = parse_usable(rota.KIND, [rules.without_metadata(each) for each in stored])
-    in_teams = {name for each in _find_teams(call) for name in (*each.members, each.manager) if name}
+    in_teams = {name for team in _find_teams(call) for name in (*team.members, team.manager) if name}
     return in_teams.union(*(read_attendance(call).apply(each).contacts(call.now) for _, each in rotas))
 
 

@@ -70,7 +70,7 @@ def show_key(call: Call) -> Response:
 
 @resource.get("/me/devices", "List the devices that get your pushes.", own=True, answer=PushDevice, paged=True)
 def list_devices(call: Call) -> Response:
-    return many([_show_device(each) for each in call.ask(push.list_devices, call.user)])
+    return many([_show_device(device) for device in call.ask(push.list_devices, call.user)])
 
 
 @resource.post(

@@ -117,7 +117,7 @@ def delete_change(call: Call) -> Response:
 
 def find_business_services(call: Call, service_ids: Sequence[str]) -> dict[str, str]:
     """Return the names, by entity id, of those business services that exist in the caller's scope."""
-    visible = [each for each in service_ids if call.reaches(business_service_entity(each))]
+    visible = [service_id for service_id in service_ids if call.reaches(business_service_entity(service_id))]
     found = call.ask(rules.get_all, business_service.KIND.name, visible) if visible else {}
     return {business_service_entity(key): each.get("name") or key for key, each in found.items()}
 

@@ -85,7 +85,7 @@ def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
         "anchor": call["operationId"],
         "summary": call["summary"],
         "role": call.get("x-role"),
-        "parameters": [_parameter(each) for each in call["parameters"]],
+        "parameters": [_parameter(parameter) for parameter in call["parameters"]],
         "bodies": [(media, _describe_type(each["schema"])) for media, each in body.items()],
         "answers": answers,
         "curl": _curl(method, path, call, [*body]),

@@ -45,7 +45,7 @@ _CUTOFF = 0.7
 
 @resource.get("", _SUMMARY, role=None, light=True, answer=Listed)
 def index(_call: Call) -> Response:
-    return many([Listed(each.method, each.shown_path, each.summary) for each in _endpoints()])
+    return many([Listed(endpoint.method, endpoint.shown_path, endpoint.summary) for endpoint in _endpoints()])
 
 
 @root.get(
@@ -74,7 +74,7 @@ def start(call: Call) -> Response:
 def not_found_response(_error: NotFound) -> Response:
     """Return the 404 response for an unknown path, with a suggestion if a similar path exists."""
     everything = f"GET {PREFIX} lists all paths"
-    found = suggest_path(request.path, [each.shown_path for each in _endpoints()])
+    found = suggest_path(request.path, [endpoint.shown_path for endpoint in _endpoints()])
     detail = f"there is no path {request.path}; {f'did you mean {found}? ' if found else ''}{everything}"
     members = {"field": "path", "value": request.path, "allowed": found or everything}
     return problem(404, detail, members)

@@ -35,8 +35,10 @@ class Schemas:
     """The OpenAPI schemas of all request and response structs, plus handwritten ones for events and errors."""
 
     def __init__(self, endpoints: Sequence[Endpoint]) -> None:
-        bodies = [each.body.kind for each in endpoints if each.body is not None and each.body.kind is not None]
-        kinds = [Check, *bodies, *(each.answer for each in endpoints)]
+        bodies = [
+            endpoint.body.kind for endpoint in endpoints if endpoint.body is not None and endpoint.body.kind is not None
+        ]
+        kinds = [Check, *bodies, *(endpoint.answer for endpoint in endpoints)]
         found, components = msgspec.json.schema_components(kinds, ref_template=REF)
         self._schemas = [(kind, schema) for kind, schema in zip(kinds, found, strict=True)]
         own = components.pop("Check")["properties"]
@@ -103,7 +105,7 @@ def _event(own: Mapping[str, Schema]) -> Schema:
         "required": list(subject.REQUIRED),
         "additionalProperties": True,
         "allOf": [
-            *(_required_fields(each) for each in _FROM_SOURCES if each.required),
+            *(_required_fields(source) for source in _FROM_SOURCES if source.required),
             _when({"source_type": {"const": "resource"}}, _WITH_RESOURCE, present=["source_type"]),
             _when({"source_type": {"const": "component"}}, _WITHOUT_RESOURCE, present=["source_type"]),
         ],
@@ -127,7 +129,7 @@ _OTHERS: Schema = {
     "event_type": {"enum": list(SENT_BY_SOURCES), "default": "check"},
     "source_type": {"enum": list(subject.SOURCE_TYPES), "description": "Default: resource if the event has one."},
     "resource": _RESOURCE,
-    **{name: own.schema for each in _FROM_SOURCES for name, own in each.fields.items()},
+    **{name: own.schema for source in _FROM_SOURCES for name, own in source.fields.items()},
     "state_scale": {"type": "string", "pattern": SCALE, "description": f"The meaning of the states 0 to 3: {SCALES}."},
     "timestamp": {"type": "number", "description": "Seconds since the epoch; by default the time of receipt."},
     "event_id": {"type": "string", "pattern": f"^({EVENT_ID.pattern})?$"},

@@ -138,7 +138,7 @@ def parse_submitted_rule(kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:
 
 
 def _ambiguities(kind: ConfigKind[D], rule: D) -> list[InvalidRule]:
-    return [InvalidRule.of(rule.id, each) for each in find_ambiguities(kind, rule)]
+    return [InvalidRule.of(rule.id, ambiguity) for ambiguity in find_ambiguities(kind, rule)]
 
 
 def stored_rule(call: Call, kind: str, rule_id: str) -> Document | None:

@@ -105,5 +105,8 @@ def check_job(call: Call) -> Response:
 @resource.get("/runners", "List the kinds of runners, and their settings.", answer=RunnerInfo, paged=True)
 def list_runners(_call: Call) -> Response:
     return many(
-        [RunnerInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in EXECUTORS.values()]
+        [
+            RunnerInfo(executor.kind, executor.summary, msgspec.json.schema(executor.settings))
+            for executor in EXECUTORS.values()
+        ]
     )

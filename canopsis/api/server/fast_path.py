@@ -113,7 +113,7 @@ class FastPath:
         }
 
     def _cache_key(self, post: Post) -> Hashable:
-        headers = [each for each in post.request.headers if each[0] not in _VARYING]
+        headers = [header for header in post.request.headers if header[0] not in _VARYING]
         return post.request.uri, is_one_of(post.connection.address, self._proxies), *headers
 
 

@@ -52,7 +52,9 @@ class PostReader:
     """Recognises and reads small POST requests to the endpoints that receive events."""
 
     def __init__(self, endpoints: Iterable[Endpoint]) -> None:
-        paths = [re.sub("<[^>]+>", "[^/? ]+", re.escape(each.path)) for each in endpoints if each.takes_events]
+        paths = [
+            re.sub("<[^>]+>", "[^/? ]+", re.escape(endpoint.path)) for endpoint in endpoints if endpoint.takes_events
+        ]
         self._line = re.compile(f"POST (?:{'|'.join(paths) or '(?!)'})/?[? ]".encode())
         self._heads: LRUCache[tuple[str, bytes], tuple[Any, int | None]] = LRUCache(_MAX_CACHED_HEADS)
 

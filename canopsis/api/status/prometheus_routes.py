@@ -85,15 +85,15 @@ def _problems(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _alive(snapshot: Snapshot) -> Iterator[Sample]:
-    for each in snapshot.facts.instances or ():
-        yield (each.process, each.id), float(each.running)
+    for instance in snapshot.facts.instances or ():
+        yield (instance.process, instance.id), float(instance.running)
 
 
 def _partitions(snapshot: Snapshot) -> Iterator[Sample]:
     for process in snapshot.facts.chain:
         if process.partitions:
             instances = snapshot.facts.of_process(process.name)
-            held = {number for each in instances if each.alive for number in each.partitions}
+            held = {number for instance in instances if instance.alive for number in instance.partitions}
             yield (process.name,), float(process.partitions - len(held))
 
 
@@ -104,10 +104,10 @@ def _counter_reader(*fields: str) -> Callable[[Snapshot], Iterator[Sample]]:
     """
 
     def read(snapshot: Snapshot) -> Iterator[Sample]:
-        for each in snapshot.instances:
-            for engine, tally in (each.get("counters") or {}).items():
+        for instance in snapshot.instances:
+            for engine, tally in (instance.get("counters") or {}).items():
                 for name in fields:
-                    labels = (str(each["_id"]), engine)
+                    labels = (str(instance["_id"]), engine)
                     yield (labels if len(fields) == 1 else (*labels, name)), float(tally.get(name, 0))
 
     return read
@@ -115,11 +115,11 @@ def _counter_reader(*fields: str) -> Callable[[Snapshot], Iterator[Sample]]:
 
 def _sources(snapshot: Snapshot) -> Iterator[Sample]:
     # Not summed across processes: the sum would drop whenever one restarts, and look like a counter reset.
-    for each in snapshot.instances:
-        for counts in each.get("sources") or ():
+    for instance in snapshot.instances:
+        for counts in instance.get("sources") or ():
             for kind, number in sorted(counts.items()):
                 if kind != "source":
-                    yield (str(each["_id"]), counts["source"], kind), float(number)
+                    yield (str(instance["_id"]), counts["source"], kind), float(number)
 
 
 def _silent(snapshot: Snapshot) -> Iterator[Sample]:
@@ -143,14 +143,14 @@ _ALARM_FLAGS = ("acknowledged", "snoozed", "maintenance", "pending")
 
 def _open_alarms(snapshot: Snapshot) -> Iterator[Sample]:
     if snapshot.counts is not None:
-        counts = {_alarm_labels(each): each.count for each in snapshot.counts.alarms}
+        counts = {_alarm_labels(alarm): alarm.count for alarm in snapshot.counts.alarms}
         for labels in product(STATES, *[("false", "true")] * len(_ALARM_FLAGS)):
             yield labels, float(counts.get(labels, 0))
 
 
 def _oldest(snapshot: Snapshot) -> Iterator[Sample]:
-    for each in snapshot.counts.alarms if snapshot.counts is not None else ():
-        yield _alarm_labels(each), each.oldest
+    for alarm in snapshot.counts.alarms if snapshot.counts is not None else ():
+        yield _alarm_labels(alarm), alarm.oldest
 
 
 def _count_unnotified(snapshot: Snapshot) -> Iterator[Sample]:
@@ -160,7 +160,7 @@ def _count_unnotified(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _alarm_labels(alarms: OpenAlarmCount) -> tuple[str, ...]:
-    return STATES[alarms.state], *(str(getattr(alarms, each)).lower() for each in _ALARM_FLAGS)
+    return STATES[alarms.state], *(str(getattr(alarms, flag)).lower() for flag in _ALARM_FLAGS)
 
 
 def _responses(_snapshot: Snapshot) -> Iterator[Sample]:
@@ -183,8 +183,8 @@ def _count_waiting(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _forecasts(snapshot: Snapshot) -> Iterator[Sample]:
-    for each in snapshot.forecasts:
-        yield (each.host, each.kind, each.name), math.inf if each.left is None else each.left
+    for forecast in snapshot.forecasts:
+        yield (forecast.host, forecast.kind, forecast.name), math.inf if forecast.left is None else forecast.left
 
 
 METRICS = (

@@ -113,9 +113,9 @@ def status(call: Call) -> Response:
     return one(
         Status(
             version=__version__,
-            healthy=not any(each.is_fault for each in problems),
+            healthy=not any(problem.is_fault for problem in problems),
             state=health.worst(problems),
-            waited=max((each.waited for each in facts.instances or () if each.alive), default=0.0),
+            waited=max((instance.waited for instance in facts.instances or () if instance.alive), default=0.0),
             problems=[SiteProblem(**asdict(problem)) for problem in problems],
             servers=[_server_status(server) for server in (*facts.servers, *facts.logins)],
             engines=instances,
@@ -151,7 +151,7 @@ def report_limits(call: Call) -> Response:
     if not _HOST.fullmatch(host):
         raise InputError("host", host, "a host name: at most 253 letters, digits, dots, dashes and underscores")
     call.ask(forecasts.put, host, limits)
-    return many([forecast.build_forecast(host, each) for each in limits])
+    return many([forecast.build_forecast(host, limit) for limit in limits])
 
 
 def _mask_destination(destination: health.FailingDestination) -> health.FailingDestination:
@@ -161,8 +161,8 @@ def _mask_destination(destination: health.FailingDestination) -> health.FailingD
 def _sources(instances: Sequence[Document]) -> list[Document]:
     """Sum each event source's counters over all engine processes since they started, largest total first."""
     sums: dict[str, dict[str, int]] = {}
-    for each in instances:
-        for counts in each.get("sources", ()):
+    for instance in instances:
+        for counts in instance.get("sources", ()):
             totals = sums.setdefault(counts["source"], {})
             for kind, number in counts.items():
                 if kind != "source":
@@ -173,10 +173,10 @@ def _sources(instances: Sequence[Document]) -> list[Document]:
 
 def _partitions(instances: Sequence[Document]) -> list[HeldPartition]:
     held = [
-        HeldPartition(each["process"], partition, each["_id"])
-        for each in instances
-        if each["alive"]
-        for partition in each.get("partitions", ())
+        HeldPartition(instance["process"], partition, instance["_id"])
+        for instance in instances
+        if instance["alive"]
+        for partition in instance.get("partitions", ())
     ]
     return sorted(held, key=lambda each: (each.process, each.partition))
 

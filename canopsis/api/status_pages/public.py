@@ -65,7 +65,7 @@ def _content(call: Call) -> PageContent:
     if content.page.access == "private":
         with slot(address):
             scope = call.site.roles.scope(auth.identify(call.site.providers, request), READ_RIGHT)
-        shown = (business_service_entity(each.business_service) for each in content.page.services)
+        shown = (business_service_entity(service.business_service) for service in content.page.services)
         if scope is not None and not all(map(scope.holds, shown)):
             raise missing_page()
     require_link_key(content.page, content.link_key)

@@ -51,7 +51,7 @@ def subscribe(call: Call) -> Response:
     if not _count_within_limits(call, page):
         return show_form(sent, "too_many", HTTPStatus.TOO_MANY_REQUESTS)
 
-    chosen = [each.business_service for each in page.services if each.form_field in sent]
+    chosen = [service.business_service for service in page.services if service.form_field in sent]
     sign_up = SignUp(
         at=call.now,
         services=parse_services(page, chosen),

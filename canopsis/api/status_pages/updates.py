@@ -79,7 +79,7 @@ def _merge_services(previous: IncidentUpdate, named: list[AffectedService] | Non
 
 
 def _check_services(services: list[AffectedService], on_page: list[str]) -> None:
-    named = [each.business_service for each in services]
+    named = [service.business_service for service in services]
     for index, service_id in enumerate(named):
         field = f"services[{index}].business_service"
         if service_id not in on_page:

@@ -121,7 +121,7 @@ class Batch:
 
     def _read(self) -> Iterator[tuple[ChangedAlarm, Document | None]]:
         if self._alarms is None:
-            self._alarms = [msgspec.json.decode(each.text) if each.text else None for each in self._changes]
+            self._alarms = [msgspec.json.decode(change.text) if change.text else None for change in self._changes]
         return zip(self._changes, self._alarms, strict=True)
 
     def _payload_for(self, view: View) -> bytes:

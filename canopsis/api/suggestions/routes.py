@@ -75,7 +75,7 @@ def list_suggestions(call: Call) -> Response:
     query: SuggestionQuery = call.query
     zone_of(query.timezone)
     alarms, since = call.ask(suggestions.read_past_alarms, call.now - query.days * _DAY, call.now)
-    parents = call.ask(suggestions.parents_of, {each.host for each in alarms})
+    parents = call.ask(suggestions.parents_of, {alarm.host for alarm in alarms})
     # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
     with budget.unlimited():
         found = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)

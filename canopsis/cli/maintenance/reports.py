@@ -25,14 +25,14 @@ _WIDTH = 110
 def listing(windows: Sequence[Found], zone: ZoneInfo) -> str:
     rows = [
         (
-            each["id"],
-            _status(each),
-            each.get("type", DEFAULT_TYPE),
-            _when(each, zone),
-            truncate(_covers(each), 40),
-            _why(each),
+            window["id"],
+            _status(window),
+            window.get("type", DEFAULT_TYPE),
+            _when(window, zone),
+            truncate(_covers(window), 40),
+            _why(window),
         )
-        for each in windows
+        for window in windows
     ]
     return table(("ID", "STATUS", "TYPE", "WHEN", "COVERS", "REASON"), rows)
 
@@ -50,8 +50,8 @@ def _when(window: Found, zone: ZoneInfo) -> str:
 
 
 def _covers(window: Found) -> str:
-    names = [*window.get("hosts", ()), *(each.partition(":")[2] for each in window.get("entities", ()))]
-    names += [f"business service {each}" for each in window.get("business_services", ())]
+    names = [*window.get("hosts", ()), *(entity.partition(":")[2] for entity in window.get("entities", ()))]
+    names += [f"business service {service}" for service in window.get("business_services", ())]
     pattern = [json.dumps(window["pattern"], ensure_ascii=False)] if window.get("pattern") else []
     return ", ".join([*([_abbreviate(names, len(names))] if names else []), *pattern])
 
@@ -77,15 +77,16 @@ def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
         "Period": "" if window["next"] else _when(window, zone),
     }
     yield from (_line(name, text) for name, text in lines.items() if text)
-    for each in window.get("comments", ()):
+    for comment in window.get("comments", ()):
         yield _line(
-            "Comment", f"{datetime.fromtimestamp(each['t'], zone):%Y-%m-%d %H:%M} {each['author']}: {each['message']}"
+            "Comment",
+            f"{datetime.fromtimestamp(comment['t'], zone):%Y-%m-%d %H:%M} {comment['author']}: {comment['message']}",
         )
 
 
 def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
     """Yield the output lines of a maintenance window's preview: its next periods, hosts and open alarms."""
-    periods = [format_period(each["start"], each["stop"], zone) for each in found["periods"]] or ["never again"]
+    periods = [format_period(period["start"], period["stop"], zone) for period in found["periods"]] or ["never again"]
     for place, text in enumerate(periods[:_MAX_PERIODS] + ["…"] * (len(periods) > _MAX_PERIODS)):
         yield _line("" if place else "When", text)
     least = "" if found["exact"] else "at least "

@@ -45,8 +45,8 @@ class ExplanationFormatter:
         lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
         lines += _section("Group", _group(found))
         lines += _section("Windows and timing rules", map(self._timing, found.timing))
-        lines += _section("Events", (line for each in found.events for line in self._event(each)))
-        lines += _section("Decisions", (f"{self._timed(each)}{_by(each.rule)}" for each in found.log))
+        lines += _section("Events", (line for event in found.events for line in self._event(event)))
+        lines += _section("Decisions", (f"{self._timed(entry)}{_by(entry.rule)}" for entry in found.log))
         lines += _section("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
         lines += _section("Notification rules that do not match", _unmatched_lines(found))
         lines += _section("Not shown", _left_out(found))
@@ -127,9 +127,11 @@ class ExplanationFormatter:
 
 
 def _headlines(found: AlarmExplanation) -> Iterator[str]:
-    messages = [each for each in found.messages if not each.earlier and WRITE_BACK not in each.happened]
-    states = {each.state for each in messages}
-    about_cause = [each for each in found.messages if each.earlier and each.state == "sent" and not each.feed]
+    messages = [message for message in found.messages if not message.earlier and WRITE_BACK not in message.happened]
+    states = {message.state for message in messages}
+    about_cause = [
+        message for message in found.messages if message.earlier and message.state == "sent" and not message.feed
+    ]
     if not found.matching:
         yield NO_RULE
     if found.unnotified is not None:
@@ -146,7 +148,7 @@ def _headlines(found: AlarmExplanation) -> Iterator[str]:
     else:
         yield "Nobody was told."
     if "failed" in states:
-        yield f"Delivery FAILED to: {_receivers(each for each in messages if each.state == 'failed')}."
+        yield f"Delivery FAILED to: {_receivers(message for message in messages if message.state == 'failed')}."
 
 
 def _describe_sent(sent: Sequence[Delivery], explanation: AlarmExplanation) -> Iterator[str]:
@@ -165,7 +167,9 @@ def _describe_sent(sent: Sequence[Delivery], explanation: AlarmExplanation) -> I
 
 
 def _receivers(messages: Iterable[Delivery]) -> str:
-    return ", ".join(dict.fromkeys(each.receiver or f"the notifier of the rule {each.rule}" for each in messages))
+    return ", ".join(
+        dict.fromkeys(message.receiver or f"the notifier of the rule {message.rule}" for message in messages)
+    )
 
 
 def _section(title: str, lines: Iterable[str]) -> list[str]:

@@ -111,7 +111,7 @@ def _fetch_shift_based_schedules(client: ServiceClient, period: Mapping[str, obj
         client.report("PagerDuty denies access to shift-based schedules. If you have any, they are left out.")
         return []
     query = {**period, "include[]": "final_schedule"}
-    return [client.get(_path("/v3/schedules", each), query)["schedule"] for each in references]
+    return [client.get(_path("/v3/schedules", reference), query)["schedule"] for reference in references]
 
 
 def _pagerduty_list(client: ServiceClient, path: str, query: Mapping[str, object]) -> list[Document]:

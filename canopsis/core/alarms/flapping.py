@@ -30,7 +30,7 @@ def record_transition(
     if swings is None or swings.rising != rises:
         turns = (*turns, t)
     earlier_start = None if swings is None else swings.began
-    recent_turns = tuple(each for each in turns if each > t - limits.within)
+    recent_turns = tuple(turn for turn in turns if turn > t - limits.within)
     return FlapHistory(recent_turns[-limits.changes - 1 :], rises, began=earlier_start if before else t)
 
 

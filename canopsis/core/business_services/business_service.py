@@ -149,11 +149,11 @@ class BusinessService(ConfigObject, kw_only=True):
 
     def children(self) -> list[str]:
         """Return the ids of the business services that are direct members of this one."""
-        return [each.business_service for each in self.members if each.business_service]
+        return [member.business_service for member in self.members if member.business_service]
 
     def rule(self) -> Needs:
         """Compile the rule that derives this business service's state from its members' states. Raises InputError."""
-        weights = [each.exact_weight for each in self.members]
+        weights = [member.exact_weight for member in self.members]
         return Needs(
             parse_amount(self.needs, "needs", min(weights)),
             warn_below=None if self.warn_below == "" else parse_amount(self.warn_below, "warn_below", min(weights)),

@@ -39,5 +39,5 @@ def find_checkpoints(events: Sequence[Event], partitions: int) -> dict[str, int]
     """Return the time of each checkpoint among ``events``, by its name."""
     if Wake not in map(type, events):
         return {}
-    own = (each for each in events if type(each) is Wake and each.component == BUSINESS_SERVICES_HOST)
+    own = (event for event in events if type(event) is Wake and event.component == BUSINESS_SERVICES_HOST)
     return {str(each.resource): int(each.timestamp) for each in own if each.resource in checkpoint_names(partitions)}

@@ -31,7 +31,7 @@ def check_event(
     report = ServiceReport(
         id=service.id,
         name=service.label,
-        causes=tuple(_describe_cause(each) for each in causes if state and each.entity_id),
+        causes=tuple(_describe_cause(cause) for cause in causes if state and cause.entity_id),
         recovered_at=recovered_at,
         is_budget=suffix == BUDGET_SUFFIX,
         down=down,

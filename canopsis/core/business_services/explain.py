@@ -67,7 +67,7 @@ def _sentence(graph: Graph, node: Node, members: list[MemberHealth]) -> str:
         return f"{label} has no data: it needs {node.definition.needs}, and has too few members ({working})."
     if not status.state:
         return f"{label} is OK ({working}){', but has lost its redundancy' if status.redundancy_lost else ''}."
-    named = [_describe(graph, each) for each in members if each.is_cause][:_MAX_NAMED]
+    named = [_describe(graph, member) for member in members if member.is_cause][:_MAX_NAMED]
     more = sum(each in node.causes for _, each in node.failing.values()) - len(named)
     causes = "; ".join(named) + (f"; and {more} more" if more else "")
     start = f"{label} {_predicate(status)} ({working}, needs {node.definition.needs})"

@@ -43,7 +43,11 @@ class ReportFrame:
 
         Each correction made after the end of the period adds a revision.
         """
-        own = [each for each in corrections if each.start < self.measured.stop and self.measured.start < each.stop]
+        own = [
+            correction
+            for correction in corrections
+            if correction.start < self.measured.stop and self.measured.start < correction.stop
+        ]
         while_open = sum(each.created < self.period.stop for each in own)
         return [own[:count] for count in range(while_open, len(own) + 1)]
 
@@ -78,12 +82,12 @@ def deletable_spans(versions: Sequence[Version], corrections: Sequence[Correctio
             month_start = calendar_period("", timezone, month_start).stop
             edges.add(month_start)
 
-    for start, stop in pairwise(sorted(each for each in edges if within.start <= each <= within.stop)):
+    for start, stop in pairwise(sorted(edge for edge in edges if within.start <= edge <= within.stop)):
         version = version_at(versions, start)
         zone = zone_of(version.terms.timezone)
         days = Period(int(midnight(local(start - 1, zone).date() + DAY, zone)), version.terms.midnight(stop))
         # Each revision of a corrected report is computed from the status changes.
-        is_corrected = any(each.start < days.stop and days.start < each.stop for each in corrections)
+        is_corrected = any(correction.start < days.stop and days.start < correction.stop for correction in corrections)
         if days.start < days.stop and not is_corrected and not version.deleted:
             yield days
 

@@ -113,14 +113,14 @@ class Graph:
     """
 
     def __init__(self, definitions: Iterable[BusinessService], outside: Mapping[str, Status] | None = None) -> None:
-        self.nodes = {each.id: Node(each, each.rule()) for each in definitions}
+        self.nodes = {definition.id: Node(definition, definition.rule()) for definition in definitions}
         self.members: dict[str, Membership] = {}
         self.listed: dict[str, list[Link]] = {}
         self.child_links: list[Link] = []
         self._changed = set(self.nodes.values())
         self._pattern_links: list[Link] = []
         for node in self.nodes.values():
-            for link in (Link(node, each, each.exact_weight) for each in node.definition.members):
+            for link in (Link(node, member, member.exact_weight) for member in node.definition.members):
                 if link.member.entity:
                     self.listed.setdefault(entity_id_of(link.member.entity), []).append(link)
                 else:
@@ -179,7 +179,7 @@ class Graph:
         for node in copies.values():
             graph.nodes[node.definition.id] = node
             node.failing = node.failing.copy()
-            node.parents = [copy(each) for each in node.parents if each.node in copies]
+            node.parents = [copy(parent) for parent in node.parents if parent.node in copies]
             for entity_id in entity_ids & node.entities.keys():
                 others = graph.members[entity_id].links if entity_id in graph.members else ()
                 links = (*others, copy(node.entities[entity_id]))
@@ -191,7 +191,9 @@ class Graph:
         if not entity_ids:
             return True
         is_failing = node.status.state != OK
-        uncertain = sum(node.entities[each].weight for each in entity_ids if (each in node.failing) == is_failing)
+        uncertain = sum(
+            node.entities[entity_id].weight for entity_id in entity_ids if (entity_id in node.failing) == is_failing
+        )
         return node.rule.is_decided(node.counts, node.status.state, uncertain=uncertain)
 
     def _connect_children(self, outside: Mapping[str, Status]) -> None:
@@ -222,7 +224,7 @@ class Graph:
 
     def put_unreadable_entity(self, entity_id: str, service_ids: Collection[str], status: Status) -> None:
         """Add an entity whose document is damaged. It is assumed to match the member patterns of ``service_ids``."""
-        matching = [each for each in self._pattern_links if each.node.definition.id in service_ids]
+        matching = [link for link in self._pattern_links if link.node.definition.id in service_ids]
         self._put_member(entity_id, matching, status)
 
     def _put_member(self, entity_id: str, matching: Iterable[Link], status: Status) -> None:

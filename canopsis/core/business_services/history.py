@@ -87,10 +87,10 @@ class History:
             return
         first, last = (bisect_right(self.transitions, each, key=lambda one: one.start) for each in span)
         corrections = [each for each in self.corrections if each.start < span.stop and span.start < each.stop]
-        edges = {span.start, span.stop, *(each.start for each in self.transitions[first:last])}
-        edges.update(each.since for each in self.versions)
+        edges = {span.start, span.stop, *(transition.start for transition in self.transitions[first:last])}
+        edges.update(version.since for version in self.versions)
         edges.update(edge for each in corrections for edge in (each.start, each.stop))
-        for start, stop in pairwise(sorted(each for each in edges if span.start <= each <= span.stop)):
+        for start, stop in pairwise(sorted(edge for edge in edges if span.start <= edge <= span.stop)):
             status, terms = self.transition_at(start).status, version_at(self.versions, start).terms
             category = terms.category(status)
             correction = next((each for each in reversed(corrections) if each.start <= start < each.stop), None)
@@ -113,8 +113,8 @@ def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
     Each period in ``pieces`` uses the service hours of the SLA that applied to it.
     """
     by_terms: dict[int, tuple[Sla, list[CountedTime]]] = {}
-    for each in pieces:
-        by_terms.setdefault(id(each.terms), (each.terms, []))[1].append(CountedTime(*each[:3]))
+    for piece in pieces:
+        by_terms.setdefault(id(piece.terms), (piece.terms, []))[1].append(CountedTime(*piece[:3]))
     return sum((add_up(times, terms.service_hours(span)) for terms, times in by_terms.values()), Totals())
 
 

@@ -54,7 +54,7 @@ class ChangedInputs:
 
     def members_of(self, top: Node, after: int) -> set[str]:
         """Return the entities in a business service, at any depth, that changed later than ``after``."""
-        return {each for node in self._graph.contained(top) for each in self._direct_members(node, after)}
+        return {member for node in self._graph.contained(top) for member in self._direct_members(node, after)}
 
     def may_affect(self, top: Node, after: int) -> bool:
         """Return False only if a business service has certainly had its current status from ``after`` on."""
@@ -121,7 +121,7 @@ def replay_journal(
 def intervals_from(intervals: Intervals, start: int) -> Intervals:
     """Return the intervals trimmed to begin at ``start``. The first one must begin at or before ``start``."""
     *_, health = (health for moment, health in intervals if moment <= start)
-    return [(start, health), *(each for each in intervals if each[0] > start)]
+    return [(start, health), *(interval for interval in intervals if interval[0] > start)]
 
 
 def propose_corrections(recorded: History, replayed: Intervals, span: Period) -> Iterator[Proposal]:

@@ -58,6 +58,6 @@ def status_of_entity(alarm: Status | None, sources: Collection[str], silent: Col
     """
     if not sources:
         return MISSING
-    if silent and all(each in silent for each in sources):
+    if silent and all(source in silent for source in sources):
         return SILENT
     return alarm or HEALTHY

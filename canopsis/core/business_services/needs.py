@@ -112,28 +112,28 @@ class Needs(msgspec.Struct, frozen=True, cache_hash=True):
         total = sum(by_state) + unseen
         needed = self.amount.of(total)
         if needed > total:
-            return without_data("too_few"), frozenset(each for each in counts if each.no_data)
+            return without_data("too_few"), frozenset(count for count in counts if count.no_data)
 
         # Members without data matter only if the result depends on whether they work.
         state = self._state(by_state, needed, assumed=OK, weight=unseen)
         if unseen and state != self._state(by_state, needed, assumed=CRITICAL, weight=unseen):
-            return without_data("members"), frozenset(each for each in counts if each.no_data)
+            return without_data("members"), frozenset(count for count in counts if count.no_data)
 
         healthy = by_state[OK]
         if state == OK and self.warn_below is not None and healthy < self.warn_below.of(total):
             state = WARNING
         if state == OK:
             is_last_reserve = healthy < total and self._is_counted and healthy - needed < self.heaviest
-            in_member = any(each.redundancy_lost for each in counts)
+            in_member = any(count.redundancy_lost for count in counts)
             return Status(redundancy_lost=is_last_reserve or in_member), frozenset()
 
-        causes = frozenset(each for each in counts if WEIGHTS[each.state] >= WEIGHTS[state])
-        is_planned = bool(causes) and all(each.maintenance for each in causes)
+        causes = frozenset(count for count in counts if WEIGHTS[count.state] >= WEIGHTS[state])
+        is_planned = bool(causes) and all(cause.maintenance for cause in causes)
         status = Status(
             state=min(state, self.cap, key=WEIGHTS.__getitem__),
             maintenance=is_planned,
-            excused=is_planned and all(each.excused for each in causes),
-            handled=bool(causes) and all(each.handled for each in causes),
+            excused=is_planned and all(cause.excused for cause in causes),
+            handled=bool(causes) and all(cause.handled for cause in causes),
         )
         return status, causes
 

@@ -18,6 +18,6 @@ def restrict_alarm(alarm: dict[str, Any], scope: Scope | None) -> dict[str, Any]
         names = {service_id: name for service_id, name in affected if scope.holds(business_service_entity(service_id))}
         alarm = alarm | {"followers": group | {"affected": list(names.values()), "affected_ids": list(names)}}
     if service and service.get("causes"):
-        causes = [each for each in service["causes"] if scope.holds(each.get("entity_id", ""))]
+        causes = [cause for cause in service["causes"] if scope.holds(cause.get("entity_id", ""))]
         alarm = alarm | {"business_service": service | {"causes": causes}}
     return alarm

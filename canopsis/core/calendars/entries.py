@@ -181,8 +181,8 @@ class _SeriesReader:
         for raw in raw_events:
             self._current = raw
             events.append(Event(raw, self._reading.own))
-        originals = [each for each in events if not each.is_change]
-        changes = [each for each in events if each.is_change]
+        originals = [event for event in events if not event.is_change]
+        changes = [event for event in events if event.is_change]
         if originals:
             self._add_originals(originals)
             self._apply_changes(changes)
@@ -302,8 +302,8 @@ class _SeriesReader:
 
 def _newest(versions: Sequence[Event]) -> list[Event]:
     """Return the versions of a calendar event that no newer version supersedes, in file order."""
-    newest = max((each.version for each in versions), key=lambda each: (each.sequence, each.modified or 0))
-    return [each for each in versions if not each.version.is_older_than(newest)]
+    newest = max((version.version for version in versions), key=lambda each: (each.sequence, each.modified or 0))
+    return [version for version in versions if not version.version.is_older_than(newest)]
 
 
 def _is_really_cancelled(event: Event) -> bool:

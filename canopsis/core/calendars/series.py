@@ -114,7 +114,7 @@ def _moved_rule(timing: Timing, split: datetime, shift: timedelta, days: int) ->
     if days != 0 and "BYDAY" in parts:
         for name in ("BYDAY", "WKST"):
             weekdays = (WEEKDAYS.index(each[-2:]) for each in parts.get(name, "MO").split(","))
-            parts[name] = ",".join(WEEKDAYS[(each + days) % 7] for each in weekdays)
+            parts[name] = ",".join(WEEKDAYS[(weekday + days) % 7] for weekday in weekdays)
     return text_of_parts(parts)
 
 

@@ -83,7 +83,7 @@ def zone_like(name: str, definition: list[Observance], year: int, fallback: Zone
         samples = _samples(definition, range(year, year + _YEARS_COMPARED))
     except (ValueError, OverflowError, InputError):
         samples = []
-    required = [each for each in samples if each[0].year == year]
+    required = [sample for sample in samples if sample[0].year == year]
     matching = [zone for zone in (fallback, *_common_zones()) if required and all(_agreement(zone, required))]
     if matching:
         # A series goes on for years, and zones that agree today may not agree then.

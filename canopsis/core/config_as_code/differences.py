@@ -66,4 +66,4 @@ def _of_lists(before: list[Any], after: list[Any], field: str) -> Iterator[Diffe
 
 def _subtract(values: list[Any], among: list[Any]) -> list[Any]:
     known = set(map(repr, among))
-    return [each for each in values if repr(each) not in known]
+    return [value for value in values if repr(value) not in known]

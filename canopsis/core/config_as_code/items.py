@@ -76,8 +76,8 @@ def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
 @cache
 def defaults_of(struct: type[msgspec.Struct]) -> dict[str, Any]:
     found = {
-        each.encode_name: each.default if each.default_factory is msgspec.NODEFAULT else each.default_factory()
-        for each in msgspec.structs.fields(struct)
+        field.encode_name: field.default if field.default_factory is msgspec.NODEFAULT else field.default_factory()
+        for field in msgspec.structs.fields(struct)
     }
     return {name: value for name, value in found.items() if value is not msgspec.NODEFAULT}
 

@@ -41,20 +41,20 @@ class Plan(msgspec.Struct):
 
     @property
     def refused(self) -> list[ItemChange]:
-        return [each for each in self.changes if each.action == "refuse"]
+        return [change for change in self.changes if change.action == "refuse"]
 
     def lines(self) -> Iterator[str]:
         """Yield the plan as text: a line for each item that can be applied, and a line for each changed field."""
         for change in self.changes:
             if change.action != "refuse":
                 yield f"{_SIGNS[change.action]} {change.kind} {change.id}"
-                yield from (f"    {each.field}: {_format_difference(each, change.action)}" for each in change.fields)
-                yield from (f"    warning: check {each}" for each in change.warnings)
+                yield from (f"    {field.field}: {_format_difference(field, change.action)}" for field in change.fields)
+                yield from (f"    warning: check {warning}" for warning in change.warnings)
 
     def summary(self) -> str:
         """Return a one-line summary of the plan, such as "2 to create, 1 to change, 0 to delete, 5 unchanged"."""
-        counts = Counter(each.action for each in self.changes)
-        parts = [f"{counts[each]} {each}d" if self.applied else f"{counts[each]} to {each}" for each in _SIGNS]
+        counts = Counter(change.action for change in self.changes)
+        parts = [f"{counts[sign]} {sign}d" if self.applied else f"{counts[sign]} to {sign}" for sign in _SIGNS]
         others = {"refused": counts["refuse"], "kept because others made them": self.spared}
         parts += [f"{self.unchanged} unchanged", *(f"{count} {word}" for word, count in others.items() if count)]
         return ", ".join(parts)

@@ -69,7 +69,7 @@ def edit_of(given: Mapping[str, object], action: Action = "set", place: str = ""
     facts: Facts = {name: read(name, given[name]) for name, read in _READERS.items() if name in given}
     if facts.get("parents"):
         # The API shows the host of a service among its parents, so clients send it back.
-        facts["parents"] = [each for each in facts["parents"] if id_of(each) != host_of(entity_id)] or None
+        facts["parents"] = [parent for parent in facts["parents"] if id_of(parent) != host_of(entity_id)] or None
     return Edit(entity_id, action, facts | _infos(given.get(INFOS, {})), place)
 
 
@@ -137,7 +137,7 @@ def _tags(field: str, value: object) -> list[str] | None:
 
 
 def _parents(field: str, value: object) -> list[str] | None:
-    found = {name_of(host_named(each)) for each in _names(field, value, MAX_PARENTS)}
+    found = {name_of(host_named(name)) for name in _names(field, value, MAX_PARENTS)}
     if "" in found:
         raise InputError(field, value, "hosts, each by its name or as component:NAME")
     return sorted(found) or None

@@ -95,7 +95,7 @@ def apply_entity_edit(record: Record | None, edit: Edit, origin: Origin) -> Reco
 
 
 def _unlink_parents(record: Record, removed: list[str]) -> Record:
-    left = [each for each in record.facts.get("parents", ()) if each not in removed]
+    left = [parent for parent in record.facts.get("parents", ()) if parent not in removed]
     facts = _without_none(record.facts | {"parents": left or None})
     return Record(facts, record.pinned.intersection(facts), _restrict_imports(record.imported, facts.keys()))
 

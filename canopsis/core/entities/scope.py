@@ -43,7 +43,7 @@ class Scope:
     """Precomputed for each set, because ``holds`` is called for every event."""
 
     def __post_init__(self) -> None:
-        members = (tuple(each.members for each in _selections(side)) for side in self.sides)
+        members = (tuple(selection.members for selection in _selections(side)) for side in self.sides)
         object.__setattr__(self, "patterns", tuple(map(_patterns, self.sides)))
         object.__setattr__(self, "members", tuple(members))
 
@@ -54,13 +54,15 @@ class Scope:
 
     def holds(self, entity_id: str) -> bool:
         return all(
-            _compile_patterns(patterns).found_in(entity_id) or any(each.holds(entity_id) for each in members)
+            _compile_patterns(patterns).found_in(entity_id) or any(member.holds(entity_id) for member in members)
             for patterns, members in zip(self.patterns, self.members, strict=True)
         )
 
     def resolved(self, find: Callable[[Selection], Members]) -> Scope:
         """Return a copy of the scope in which each search, such as ``team:network``, has its results from ``find``."""
-        found = ({replace(each, members=find(each)) for each in _selections(side)} for side in self.sides)
+        found = (
+            {replace(selection, members=find(selection)) for selection in _selections(side)} for side in self.sides
+        )
         return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, found, strict=True)))
 
 
@@ -104,14 +106,14 @@ def _set_covers(side: MatcherSet, other: MatcherSet) -> bool:
     such search, because its results change with the attributes of entities.
     """
     names, selections = Scope((_patterns(side),)), _selections(side)
-    ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in _patterns(other))
-    covered = (any(own.covers(each) for own in selections) for each in _selections(other))
+    ids = (f"resource:{pattern}" if "/" in pattern else f"component:{pattern}" for pattern in _patterns(other))
+    covered = (any(own.covers(selection) for own in selections) for selection in _selections(other))
     return all(names.holds(each) for each in ids) and all(covered)
 
 
 @lru_cache(_CACHE_SIZE)
 def _expression(patterns: frozenset[str]) -> str:
-    return f"^(?:{'|'.join(_of_pattern(each) for each in sorted(patterns))})$"
+    return f"^(?:{'|'.join(_of_pattern(pattern) for pattern in sorted(patterns))})$"
 
 
 def _of_pattern(pattern: str) -> str:

@@ -74,7 +74,7 @@ class Selection:
     def covers(self, other: Selection) -> bool:
         """Return whether this selection always includes the other one, whatever attributes the entities have."""
         return all(
-            any(each.field == own.field and each.values <= own.values for each in other.terms) for own in self.terms
+            any(term.field == own.field and term.values <= own.values for term in other.terms) for own in self.terms
         )
 
 

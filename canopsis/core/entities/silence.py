@@ -111,9 +111,9 @@ class SendingPattern(msgspec.Struct, frozen=True):
         if len(pauses) > MIN_SAMPLES:
             # Drop one gap at a time: if all expired at once, the next ordinary gap would look long.
             old = [
-                each
-                for each in pauses
-                if received_at - each[1] > max(_PAUSE_RETENTION, MIN_SAMPLES * self._normal_interval())
+                pause
+                for pause in pauses
+                if received_at - pause[1] > max(_PAUSE_RETENTION, MIN_SAMPLES * self._normal_interval())
             ]
             pauses.remove(old[0] if old else min(pauses))
         return SendingPattern(self.since, received_at, tuple(pauses))

@@ -59,7 +59,7 @@ def add_measurement(hours: Hours, passed: int, free: float) -> list[float | None
 
 def seconds_left(hours: Hours) -> float | None:
     """Estimate the seconds until a resource runs out. Return None if that is not foreseeable or data is lacking."""
-    free, yesterday = hours[0] if hours else None, [each for each in hours[24:48] if each is not None]
+    free, yesterday = hours[0] if hours else None, [hour for hour in hours[24:48] if hour is not None]
     if free is None or not yesterday:
         return None
     if free <= 0:
@@ -82,7 +82,7 @@ def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:
         excess_rate, seasonal_rate = rate - max(_median_loss(earlier), 0.0), (earlier[0] - free) / scale.season
         rate = min(rate, max(excess_rate, seasonal_rate))
         if seasonal_rate >= excess_rate:
-            free = min(each for each in periods[: scale.season] if each is not None)
+            free = min(period for period in periods[: scale.season] if period is not None)
     if rate <= 0 or free / rate > scale.horizon:
         return None
     return max(free, 0.0) / rate * scale.hours * HOUR
@@ -91,12 +91,12 @@ def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:
 def _periods(hours: Hours, length: int) -> list[float | None]:
     """Return the minimum free capacity per hour or day. A partial day is left out, as it could miss the daily peak."""
     starts = range(0, len(hours) - length + 1, length)
-    return [min((each for each in hours[at : at + length] if each is not None), default=None) for at in starts]
+    return [min((hour for hour in hours[at : at + length] if hour is not None), default=None) for at in starts]
 
 
 def _complete(periods: Hours, start: int, count: int) -> list[float]:
     """Return ``count`` consecutive values from index ``start``, or an empty list if any is missing."""
-    found = [each for each in periods[start : start + count] if each is not None]
+    found = [period for period in periods[start : start + count] if period is not None]
     return found if len(found) == count else []
 
 

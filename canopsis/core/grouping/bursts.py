@@ -33,7 +33,7 @@ def assign_leaders(
     for burst in sorted(existing, key=lambda each: each.leader.id):
         members = [*burst.members, *_new_members(burst, ungrouped, within)]
         if 1 + len(members) + burst.inactive >= at_least:
-            leader_ids |= dict.fromkeys((each.id for each in members), burst.leader.id)
+            leader_ids |= dict.fromkeys((member.id for member in members), burst.leader.id)
             ungrouped = {name: each for name, each in ungrouped.items() if name not in leader_ids}
     for group in _new_bursts(list(ungrouped.values()), within, at_least):
         leader = max(group, key=lambda each: WEIGHTS[each.state])
@@ -49,7 +49,7 @@ def _new_members(burst: Burst, ungrouped: Mapping[str, AlarmNode], within: float
 
 
 def _new_bursts(nodes: Sequence[AlarmNode], within: float, at_least: int) -> Iterator[Sequence[AlarmNode]]:
-    times, first = [each.began for each in nodes], 0
+    times, first = [node.began for node in nodes], 0
     while first < len(nodes):
         end = bisect_right(times, times[first] + within)
         if end - first >= at_least:

@@ -71,8 +71,8 @@ class CauseGraph:
     def __init__(self, rules: Rules) -> None:
         self.nodes: dict[str, AlarmNode] = {}
         self.standing: dict[str, GroupMembership] = {}
-        self._within = {each.rule.id: each.act.within for each in rules.rules}
-        self._at_least = {each.rule.id: each.rule.at_least for each in rules.rules}
+        self._within = {rule.rule.id: rule.act.within for rule in rules.rules}
+        self._at_least = {rule.rule.id: rule.rule.at_least for rule in rules.rules}
         self._offers, self._wants, self._shares = (
             _IdIndex[GroupingKey](),
             _IdIndex[GroupingKey](),
@@ -254,10 +254,10 @@ class CauseGraph:
         return True
 
     def _find_burst_edges(self, dirty: set[str], now: float) -> dict[str, Edge | None]:
-        burst_keys = self._changed_burst_keys.union(*(each.shares for each in self._open_nodes(dirty)))
+        burst_keys = self._changed_burst_keys.union(*(node.shares for node in self._open_nodes(dirty)))
         self._changed_burst_keys = set()
         for key in burst_keys:
-            candidates = {each.id: each for each in self._open_nodes(self._shares[key] - self._with_direct_cause)}
+            candidates = {node.id: node for node in self._open_nodes(self._shares[key] - self._with_direct_cause)}
             before = self._existing_bursts(key, candidates, now)
             within, at_least = self._within[key.rule], self._at_least[key.rule]
             self._burst_leaders[key] = bursts.assign_leaders(
@@ -266,7 +266,7 @@ class CauseGraph:
             if not self._burst_leaders[key]:
                 del self._burst_leaders[key]
         affected = set[str]().union(*(self._shares[key] for key in burst_keys)) - self._with_direct_cause
-        return {each.id: self._burst_edge(each) for each in self._open_nodes(affected)}
+        return {node.id: self._burst_edge(node) for node in self._open_nodes(affected)}
 
     def _burst_edge(self, node: AlarmNode) -> Edge | None:
         for key in node.shares:
@@ -352,10 +352,10 @@ class CauseGraph:
 
     def _summarise_followers(self, name: str, members: set[str]) -> Followers:
         nodes = self._open_nodes(members)
-        states = [each.state for each in nodes if each.active]
-        hosts = {each.component for each in nodes if each.service is None} - {self.nodes[name].component}
+        states = [node.state for node in nodes if node.active]
+        hosts = {node.component for node in nodes if node.service is None} - {self.nodes[name].component}
         affected = sorted(
-            (-WEIGHTS[each.state], each.name, each.service.id) for each in nodes if each.service and each.active
+            (-WEIGHTS[node.state], node.name, node.service.id) for node in nodes if node.service and node.active
         )
         reasons = Counter(self._edges[each][1:] for each in members & self._children[name])
         by, detail = max(sorted(reasons), key=reasons.__getitem__)

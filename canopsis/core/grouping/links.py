@@ -43,7 +43,7 @@ def find_member_edge(
     if node.service is None:
         return None
     members = [*map(nodes.get, node.member_ids), *(best(key) for key in node.wants if key.rule == MEMBER_RULE)]
-    causes = [each for each in members if each is not None and each.active and can_follow(node, each)]
+    causes = [member for member in members if member is not None and member.active and can_follow(node, member)]
     if not causes:
         return None
     cause = max(causes, key=lambda each: (old is not None and each.id == old.to, each.failed_at, each.id))

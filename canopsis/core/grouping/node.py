@@ -128,31 +128,31 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
     if not is_active or TEST_TAG in alarm.get("tags", ()):
         return node()
     matching_rules = list(rules.matching(alarm, began)) if rules.rules else []
-    link_types = {each.rule.by for each in matching_rules} if matching_rules else ()
+    link_types = {rule.rule.by for rule in matching_rules} if matching_rules else ()
     means_host_down = "host" in link_types or (resource is None and state in DOWN)
     own_host = host_key(host)
     offers: tuple[GroupingKey, ...] = (own_host,) if means_host_down else ()
     if service is not None:
         offers += (service_key(service.id),)
     if rules.rules:
-        offers += _keys([each for each in rules.rules if _is_cause(each, alarm)], alarm)
+        offers += _keys([rule for rule in rules.rules if _is_cause(rule, alarm)], alarm)
     ungrouped_by_operator = placed is not None and not placed.cause
     if "never" in link_types or ungrouped_by_operator:
         return node(offers=offers)
 
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
-    uplinks = tuple(each for each in parents if each not in needs) if parents else ()
+    uplinks = tuple(parent for parent in parents if parent not in needs) if parents else ()
     wants: tuple[GroupingKey, ...] = (own_host, *map(host_key, parents))
     shares: tuple[GroupingKey, ...] = ()
     member_ids: tuple[str, ...] = ()
     if service is not None:
-        wants += tuple(service_key(each.business_service) for each in service.causes if each.business_service)
-        member_ids = tuple(each.alarm_id for each in service.causes if each.alarm_id)
+        wants += tuple(service_key(cause.business_service) for cause in service.causes if cause.business_service)
+        member_ids = tuple(cause.alarm_id for cause in service.causes if cause.alarm_id)
     if matching_rules:
-        cause_keys = _keys([each for each in matching_rules if each.rule.by == "cause"], alarm)
+        cause_keys = _keys([rule for rule in matching_rules if rule.rule.by == "cause"], alarm)
         wants += tuple(key for key in cause_keys if key not in offers)
         if not alarm.get("maintenance"):
-            shares = _keys([each for each in matching_rules if each.rule.by == "field"], alarm)
+            shares = _keys([rule for rule in matching_rules if rule.rule.by == "field"], alarm)
     return node(needs=needs, uplinks=uplinks, offers=offers, wants=wants, shares=shares, member_ids=member_ids)
 
 
@@ -163,8 +163,8 @@ def _is_cause(rule: LoadedRule[GroupingRule, CompiledGroupingRule], alarm: Mappi
 def _keys(
     rules: list[LoadedRule[GroupingRule, CompiledGroupingRule]], alarm: Mapping[str, Any]
 ) -> tuple[GroupingKey, ...]:
-    return tuple(GroupingKey(each.rule.id, values) for each in rules for values in each.act.keys(alarm))
+    return tuple(GroupingKey(rule.rule.id, values) for rule in rules for values in rule.act.keys(alarm))
 
 
 def fields_read(rules: Rules) -> list[str]:
-    return sorted(BASE_FIELDS.union(rules.fields, *(each.act.fields for each in rules.rules)))
+    return sorted(BASE_FIELDS.union(rules.fields, *(rule.act.fields for rule in rules.rules)))

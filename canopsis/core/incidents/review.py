@@ -41,19 +41,20 @@ def write_review(
     ]
     if incident.downtimes:
         downtimes = (
-            (each.name, *map(text_of, (each.down, each.excused, each.no_data, each.outside_hours)))
-            for each in incident.downtimes
+            (downtime.name, *map(text_of, (downtime.down, downtime.excused, downtime.no_data, downtime.outside_hours)))
+            for downtime in incident.downtimes
         )
         parts += [f"## {texts['downtime_heading']}", markdown_table(texts["downtime_columns"], downtimes)]
 
-    rows = ((format_time(each.t), each.label, each.who, each.text) for each in entries)
+    rows = ((format_time(entry.t), entry.label, entry.who, entry.text) for entry in entries)
     header = texts["timeline_columns"].format(zone=zone.key)
     parts += [f"## {texts['timeline']}", markdown_table(header, rows, _MAX_CELL)]
     if incident.truncated:
         parts.append(texts["truncated"])
     if incident.alarms:
         alarms = (
-            (each.name, format_time(each.began), format_time(each.recovered), each.output) for each in incident.alarms
+            (alarm.name, format_time(alarm.began), format_time(alarm.recovered), alarm.output)
+            for alarm in incident.alarms
         )
         parts += [f"## {texts['alarms']}", markdown_table(texts["follower_columns"], alarms)]
     return "\n\n".join(parts) + "\n"

@@ -76,10 +76,13 @@ def copy_steps(alarm: IncidentAlarm, steps: Iterable[Step]) -> Iterator[Incident
 
 
 def copy_deliveries(alarm: IncidentAlarm, deliveries: Iterable[Delivery]) -> Iterator[IncidentEntry]:
-    for each in deliveries:
-        if each.state in DELIVERY_KINDS:
-            who, text = each.receiver or each.rule, each.answer if each.state == "failed" else each.subject
-            yield _alarm_entry(alarm, each.notification_id, t=each.t, kind=each.state, who=who, text=text)
+    for delivery in deliveries:
+        if delivery.state in DELIVERY_KINDS:
+            who, text = (
+                delivery.receiver or delivery.rule,
+                delivery.answer if delivery.state == "failed" else delivery.subject,
+            )
+            yield _alarm_entry(alarm, delivery.notification_id, t=delivery.t, kind=delivery.state, who=who, text=text)
 
 
 def copy_run(alarm: IncidentAlarm, run: Run) -> Iterator[IncidentEntry]:

@@ -62,7 +62,7 @@ class StateDurations:
     def shares(self) -> list[float]:
         """Return each state's share, 0 to 1, of the measured time; all 0 if there is no such time."""
         total = sum(self.states)
-        return [each / total if total else 0.0 for each in self.states]
+        return [state / total if total else 0.0 for state in self.states]
 
 
 class _Transition(NamedTuple):

@@ -36,11 +36,11 @@ _STEPS_PER_EXDATE = 20
 
 def calendar_of(windows: Sequence[Window], now: float) -> str:
     """Return the text of an iCalendar file with these maintenance windows."""
-    recurring = [each for each in windows if each.get("rrule") and each.get("timezone", "UTC") != "UTC"]
+    recurring = [window for window in windows if window.get("rrule") and window.get("timezone", "UTC") != "UTC"]
     first = min((each["start"].year for each in recurring), default=0)
     last = datetime.fromtimestamp(now, UTC).year + _ZONE_YEARS
     zones = [_zone(name, min(first, last) - 1, last) for name in sorted({each["timezone"] for each in recurring})]
-    events = [event_of(_texts_of(each) | times_of(each)) for each in windows]
+    events = [event_of(_texts_of(window) | times_of(window)) for window in windows]
     return file_of("Maintenance", "Canopsis maintenance", [*zones, *events])
 
 

@@ -103,4 +103,4 @@ def _local_start(window: Window, period: Period) -> datetime:
     """Return a period's scheduled local start time, even if daylight saving skipped that time on that day."""
     zone = zone_of(window.get("timezone", "UTC"))
     starts = recurrence_of(window).since(local(period.start, zone) - timedelta(days=1))
-    return next(each for each in starts if earliest(each, zone) >= period.start)
+    return next(start for start in starts if earliest(start, zone) >= period.start)

@@ -17,9 +17,9 @@ def parts_outside_scope(scope: Scope, window: Mapping[str, Any]) -> Iterator[tup
     """Yield (field, value) for each target of a maintenance window that may be outside the user's access ``scope``."""
     if window.get("pattern"):
         yield "pattern", window["pattern"]
-    yield from (("business_services", each) for each in window.get("business_services", ()))
-    yield from (("hosts", each) for each in window.get("hosts", ()) if not scope.holds(id_of(each)))
-    yield from (("entities", each) for each in window.get("entities", ()) if not scope.holds(each))
+    yield from (("business_services", service) for service in window.get("business_services", ()))
+    yield from (("hosts", host) for host in window.get("hosts", ()) if not scope.holds(id_of(host)))
+    yield from (("entities", entity) for entity in window.get("entities", ()) if not scope.holds(entity))
 
 
 def is_within_scope(scope: Scope, window: Mapping[str, Any]) -> bool:

@@ -22,14 +22,14 @@ def compile_groups(pattern: Mapping[str, Any]) -> GroupFinder | None:
             finders.append(_compile_alternatives(value))
         elif isinstance(value, dict) and "$regex" in value:
             finders.append(_compile_field(key, value))
-    used = [each for each in finders if each is not None]
+    used = [finder for finder in finders if finder is not None]
     if not used:
         return None
     return lambda payload: {name: text for find in used for name, text in find(payload).items()}
 
 
 def _compile_alternatives(alternatives: list[Mapping[str, Any]]) -> GroupFinder | None:
-    finders = [compile_groups(each) for each in alternatives]
+    finders = [compile_groups(alternative) for alternative in alternatives]
     if not any(finders):
         return None
     branches = list(zip(map(patterns.compile, alternatives), finders, strict=True))

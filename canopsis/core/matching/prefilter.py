@@ -21,9 +21,9 @@ class Prefilter:
         parts = [
             {name: each[name] for name in each if patterns.fields_in({name: each[name]}) <= lasting} for each in given
         ]
-        entity_patterns = [each for each in parts if each]
+        entity_patterns = [part for part in parts if part]
         event_patterns = [each for each, part in zip(given, parts, strict=True) if not part]
-        self._matchers = [patterns.compile(each) for each in entity_patterns]
+        self._matchers = [patterns.compile(pattern) for pattern in entity_patterns]
         self._entity_index, self._event_index = Index(entity_patterns), Index(event_patterns)
         self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, event_patterns))
 

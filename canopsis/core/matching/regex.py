@@ -87,7 +87,7 @@ class RegexSet:
         found = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
         for first, compiled in self._sets:
             if matches := compiled.Match(text):
-                found += [first + each for each in matches]
+                found += [first + match for match in matches]
         return found
 
     def _add(self, regexes: Sequence[Regex], first: int) -> None:

@@ -106,7 +106,7 @@ def name_pattern(names: Mapping[str, str | None], *, literal: bool) -> dict[str,
 
 def any_of(field: str, names: Iterable[str]) -> dict[str, Any]:
     """Build a pattern that matches if ``field`` has one of ``names``, with ``*`` as a wildcard. Raises InputError."""
-    return _either([{field: _like(field, each)} for each in names])
+    return _either([{field: _like(field, name)} for name in names])
 
 
 def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = str) -> list[dict[str, Any]]:
@@ -117,7 +117,7 @@ def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = st
     choices: dict[str, list[dict[str, Any]]] = {}
     for name, value in asked:
         choices.setdefault(name, []).append({f"{INFOS}.{stored(name)}": _info_condition(f"{INFOS}.{name}", value)})
-    return [_either(each) for each in choices.values()]
+    return [_either(choice) for choice in choices.values()]
 
 
 def _info_condition(field: str, value: str) -> object:

@@ -60,7 +60,7 @@ def _trie_expression(names: Sequence[str]) -> str:
     shared = commonprefix(names)  # noqa: RUF071 - these are not paths
     if len(names) == 1:
         return re.escape(shared)
-    rests = groupby((each[len(shared) :] for each in names), lambda rest: rest[:1])
+    rests = groupby((name[len(shared) :] for name in names), lambda rest: rest[:1])
     return f"{re.escape(shared)}(?:{'|'.join(_trie_expression(list(group)) for _, group in rests)})"
 
 

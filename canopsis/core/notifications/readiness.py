@@ -166,7 +166,7 @@ class ReadinessCheck:
             # Whom this contact reaches depends on the alarm.
             return None
 
-        of_channels = (self.directory.destination_name(each.to, person) for each in person.channels)
+        of_channels = (self.directory.destination_name(channel.to, person) for channel in person.channels)
         # A push counts as delivered even if the phone stays silent, and ``to`` is then not paged.
         working = [name for name in of_channels if name and self._is_working(name)]
         working = working or [name for name in audience.destinations if self._is_working(name)]

@@ -84,7 +84,7 @@ def announce_handover(
         return known, []
 
     lines = [f"Before: {names.get(known.contact, known.contact)}"] if known.contact else []
-    lines += [f"Second on call: {names.get(each, each)}" for each in shift.contacts[1:2]]
+    lines += [f"Second on call: {names.get(contact, contact)}" for contact in shift.contacts[1:2]]
     if successor := next((each for each in coming if each.contact != first), None):
         start = format_time(successor.start, zone_of(rota.timezone))
         lines.append(f"Next: {names.get(successor.contact, successor.contact)}, from {start}")

@@ -67,18 +67,18 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
         found, overrides = _convert_entry(entry, options)
         results.setdefault((found.summary, found.outcome, found.contact, found.reason), found).shifts += len(overrides)
         level = int(mark[1]) if (mark := _LEVEL.search(found.summary)) else 0
-        ranked += [(level, each) for each in overrides]
+        ranked += [(level, override) for override in overrides]
         if len(ranked) > MAX_OVERRIDES:
             allowed = f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides"
             problem = f"the shifts exceed a rota's limit of {MAX_OVERRIDES} overrides"
             raise InputError("days", "too many shifts", allowed, problem=problem, advice="Import fewer days (--days)")
     # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
     ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
-    reported_titles = {each.summary for each in results.values() if each.outcome != "skipped"}
+    reported_titles = {result.summary for result in results.values() if result.outcome != "skipped"}
     shown = [
-        each
-        for each in results.values()
-        if each.outcome != "skipped" or (each.summary and each.summary not in reported_titles)
+        result
+        for result in results.values()
+        if result.outcome != "skipped" or (result.summary and result.summary not in reported_titles)
     ]
     return [each for _, each in ranked], shown
 
@@ -92,7 +92,7 @@ def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventI
         if not periods or title.startswith(NOBODY):
             return EventImportResult(title, "skipped", reason=entry.note if entry.note == NO_LENGTH else ""), []
         contact = options.names.contact(title, entry.fields["guests"])
-        overrides = [_override(contact, each, options) for each in periods]
+        overrides = [_override(contact, period, options) for period in periods]
     except InputError as error:
         return EventImportResult(title, "refused", reason=str(error)), []
     return EventImportResult(title, "matched", contact), overrides

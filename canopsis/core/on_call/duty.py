@@ -49,7 +49,10 @@ def duty_of(rota: Rota, now: float, names: Mapping[str, str], inactive: Collecti
             break
 
     def person_at(shift: Shift, index: int) -> Person | None:
-        return next((Person(each, names.get(each, each), each in inactive) for each in shift.contacts[index:]), None)
+        return next(
+            (Person(contact, names.get(contact, contact), contact in inactive) for contact in shift.contacts[index:]),
+            None,
+        )
 
     first, second = person_at(current, 0), person_at(current, 1)
     until, next_person = (following.start, person_at(following, 0)) if following else (None, None)

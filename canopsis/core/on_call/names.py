@@ -83,12 +83,12 @@ class ContactMatcher:
         self._full_names: dict[str, _Words] = {}
         for contact in contacts:
             addresses = [address_of(each) for each in contact.to]
-            mails = [_words(each.name) for each in addresses if each.kind == "mail"]
+            mails = [_words(address.name) for address in addresses if address.kind == "mail"]
             name = _words(contact.name)
             surname_first = name[1:] + name[:1]
             for words in filter(None, (_words(contact.id), name, surname_first, *mails)):
                 self._known.setdefault(words, set()).add(contact.id)
-            is_team = any(each.kind in ("contact", "rota") for each in addresses)
+            is_team = any(address.kind in ("contact", "rota") for address in addresses)
             if len(name) > 1 and not is_team:
                 self._full_names[contact.id] = name
 
@@ -123,7 +123,7 @@ class ContactMatcher:
         if exported_title:
             titled = self._aliases.get(_words(exported_title[1] or exported_title[2]), set())
         else:
-            titled = {each for _, _, contacts in _matches(self._aliases, _words(title)) for each in contacts}
+            titled = {contact for _, _, contacts in _matches(self._aliases, _words(title)) for contact in contacts}
         invited = self._guests_among(self._aliases, guests.invited or guests.organisers)
         return titled & invited or titled | invited
 

@@ -28,12 +28,12 @@ def id_of(override: Override) -> str:
 
 
 def not_ended(overrides: Sequence[Override], now: float) -> list[Override]:
-    return [each for each in overrides if each.stop.timestamp() > now]
+    return [override for override in overrides if override.stop.timestamp() > now]
 
 
 def append_override(overrides: Sequence[Override], new: Override) -> list[Override]:
     """Append an override, which gives it the highest precedence. An identical one that a user added is replaced."""
-    return [*(each for each in overrides if not each.by or id_of(each) != id_of(new)), new]
+    return [*(override for override in overrides if not override.by or id_of(override) != id_of(new)), new]
 
 
 def find_overrides(overrides: Sequence[Override], name: str, now: float) -> list[Override]:
@@ -45,9 +45,9 @@ def remove_overrides(overrides: Sequence[Override], to_remove: Sequence[Override
     """Remove some overrides. One that a user added and that has already begun is ended now, to keep the history."""
     current_time, removing = datetime.fromtimestamp(int(now), UTC), set(to_remove)
     return [
-        structs.replace(each, stop=current_time) if each in removing else each
-        for each in overrides
-        if each not in removing or (each.by and each.start < current_time)
+        structs.replace(override, stop=current_time) if override in removing else override
+        for override in overrides
+        if override not in removing or (override.by and override.start < current_time)
     ]
 
 
@@ -57,9 +57,9 @@ def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now
     Only the on-call positions (primary, secondary) that occur in ``new`` are affected.
     """
     places, new_ids = {each.place for each in new}, set(map(id_of, new))
-    others = [each for each in overrides if not each.imported or id_of(each) not in new_ids]
+    others = [override for override in overrides if not override.imported or id_of(override) not in new_ids]
     kept = remove_overrides(
-        others, [each for each in find_overrides(others, IMPORTED, now) if each.place in places], now
+        others, [override for override in find_overrides(others, IMPORTED, now) if override.place in places], now
     )
     return sorted([*kept, *new], key=lambda each: (bool(each.by), not each.imported))
 
@@ -70,7 +70,7 @@ def prune_overrides(overrides: Sequence[Override], now: float) -> list[Override]
     Raises InputError if it still has too many.
     """
     for since in (now - RETENTION, now):
-        kept = [each for each in overrides if not each.by or each.stop.timestamp() > since]
+        kept = [override for override in overrides if not override.by or override.stop.timestamp() > since]
         if len(kept) <= MAX_OVERRIDES:
             return kept
     allowed = f"at most {MAX_OVERRIDES} in a rota: remove some, or import fewer days"

@@ -21,7 +21,7 @@ def replace_contact(kind: str, item: Mapping[str, Any], *, old: str, new: str, n
     if item.get("manager") == old:
         changed["manager"] = new
     if "members" in item:
-        members = [new if each == old else each for each in item["members"]]
+        members = [new if member == old else member for member in item["members"]]
         # A rota keeps its number of turns, so that nobody else's shifts move.
         changed["members"] = members if kind == "rota" else list(dict.fromkeys(members))
     if kind != "rota":

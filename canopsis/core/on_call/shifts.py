@@ -90,7 +90,7 @@ def _override_intervals(
     edges = [(at.timestamp(), number) for number, each in enumerate(overrides) for at in (each.start, each.stop)]
     spend(len(edges))
     active: set[int] = set()
-    for at, number in sorted(each for each in edges if each[0] < until):
+    for at, number in sorted(edge for edge in edges if edge[0] < until):
         if at > since:
             spend(len(active))
             yield at, [overrides[each] for each in sorted(active)]
@@ -116,7 +116,7 @@ def _regular_shift(rota: Rota, now: float) -> Shift:
 def _next_covered_periods(rota: Rota, now: float) -> list[Period]:
     """Return the running or next periods of a rota's hours. If there is none, none begins within a day."""
     if not rota.hours or not rota.holidays:
-        return [period for each in rota.schedules() if (period := each.next(now))]
+        return [period for schedule in rota.schedules() if (period := schedule.next(now))]
     # The periods are computed and cached a month at a time.
     first = local(now, zone_of(rota.timezone)).date().replace(day=1)
     last = first + timedelta(days=33)
@@ -127,7 +127,7 @@ def _next_covered_periods(rota: Rota, now: float) -> list[Period]:
 
 def _apply_overrides(order: list[str], overrides: Sequence[Override]) -> list[str]:
     """Apply overrides to the on-call order. A replaced contact moves to the end, and can still be escalated to."""
-    for place, contact in sorted({each.place: each.contact for each in overrides}.items()):
+    for place, contact in sorted({override.place: override.contact for override in overrides}.items()):
         if contact not in order[:place]:
             later = [each for each in order[place:] if each != contact]
             order = [*order[: place - 1], contact, *later, *order[place - 1 : place]]

@@ -52,7 +52,7 @@ def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) ->
     def time(moment: float | None) -> str:
         return "" if moment is None else f"{local(moment, zone):%Y-%m-%d %H:%M:%S}"
 
-    ack, recovered = next((each for each in cause.steps if each.type == "ack"), None), recovery_time(cause)
+    ack, recovered = next((step for step in cause.steps if step.type == "ack"), None), recovery_time(cause)
     facts = {
         "alarm": cause.display_name or cause.id,
         "began": f"{time(cause.created)}: {cause.initial_output}".removesuffix(": "),
@@ -66,7 +66,7 @@ def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) ->
         "business_services": ", ".join(
             sorted({name for each in (cause, *incident.followers) for name in each.business_services or ()})
         ),
-        "tickets": ", ".join(each.number for each in cause.tickets if each.number),
+        "tickets": ", ".join(ticket.number for ticket in cause.tickets if ticket.number),
     }
     entries = sorted(_entries(incident, texts), key=lambda each: each.at)
     parts = [
@@ -124,7 +124,7 @@ def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
 
     if followers:
         yield _Entry(followers[0].created, texts["first_follower"], "", alarm_name(followers[0]))
-        if len(followers) == incident.follower_count and not any(each.state for each in followers):
+        if len(followers) == incident.follower_count and not any(follower.state for follower in followers):
             last = max(followers, key=_last_state_change)
             yield _Entry(_last_state_change(last), texts["last_follower"], "", alarm_name(last))
 

@@ -171,7 +171,7 @@ def build_report(
         )
         for place, day in enumerate(request.period.days())
     ]
-    outages = [each for each in current.outages if request.is_visible(each.entity_id)]
+    outages = [outage for outage in current.outages if request.is_visible(outage.entity_id)]
     outages.sort(key=lambda each: (each.start - (now if each.stop is None else each.stop), each.alarm_id))
     noisiest = [
         NoisyCheck(

@@ -54,6 +54,6 @@ def keys_of(fields: Mapping[str, Any], site_info: str) -> list[str]:
     if team := fields.get("team"):
         keys.append(f"team:{team}")
     sites = (fields.get("infos") or {}).get(site_info, "")
-    keys += [f"site:{each}" for each in (set(sites) if isinstance(sites, list) else [sites]) if each != ""]
-    keys += [f"business_service:{each}" for each in fields.get("business_services") or ()]
+    keys += [f"site:{site}" for site in (set(sites) if isinstance(sites, list) else [sites]) if site != ""]
+    keys += [f"business_service:{service}" for service in fields.get("business_services") or ()]
     return keys

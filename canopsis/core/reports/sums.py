@@ -139,8 +139,8 @@ def candidates_for_longest(outages: Iterable[LongOutage]) -> list[LongOutage]:
     """Return the longest finished outages, and the oldest ongoing ones, whose final length is not known yet."""
     ended: list[LongOutage] = []
     lasting: list[LongOutage] = []
-    for each in outages:
-        (lasting if each.stop is None else ended).append(each)
+    for outage in outages:
+        (lasting if outage.stop is None else ended).append(outage)
     ended.sort(key=lambda each: (each.start - (each.stop or 0), each.alarm_id))
     lasting.sort(key=lambda each: (each.start, each.alarm_id))
     return ended[:MAX_OUTAGES] + lasting[:MAX_OUTAGES]

@@ -188,24 +188,24 @@ class _Writer:
 
     def outages(self) -> Table:
         rows = []
-        for each in self._report.longest_outages:
-            lasted = self._duration((self._report.created if each.stop is None else each.stop) - each.start)
-            if each.stop is None:
+        for outage in self._report.longest_outages:
+            lasted = self._duration((self._report.created if outage.stop is None else outage.stop) - outage.start)
+            if outage.stop is None:
                 lasted = self.words["ongoing"].format(duration=lasted)
-            followers = self._number(each.followers) if each.followers else ""
-            person = self._report.person_names.get(each.acknowledged_by, each.acknowledged_by)
-            rows.append([each.name, self._time(each.start), lasted, followers, person, each.ticket])
+            followers = self._number(outage.followers) if outage.followers else ""
+            person = self._report.person_names.get(outage.acknowledged_by, outage.acknowledged_by)
+            rows.append([outage.name, self._time(outage.start), lasted, followers, person, outage.ticket])
         return Table(self.words["outages"], self._list("outage_columns"), rows)
 
     def noisiest(self) -> Table:
         rows = [
             [
-                each.name,
-                _with_previous(each.alarms, each.previous_alarms, self._number),
-                self._share(each.healed_untouched, each.alarms),
-                UNKNOWN if self._report.current.pages is None else self._number(each.pages),
+                check.name,
+                _with_previous(check.alarms, check.previous_alarms, self._number),
+                self._share(check.healed_untouched, check.alarms),
+                UNKNOWN if self._report.current.pages is None else self._number(check.pages),
             ]
-            for each in self._report.noisiest_checks
+            for check in self._report.noisiest_checks
         ]
         return Table(self.words["noisiest"], self._list("noisiest_columns"), rows)
 
@@ -215,11 +215,11 @@ class _Writer:
             return [*counts, round(figures.on_call / 3600)]
 
         rows = []
-        for each in workloads:
-            current = cells(each.current)
-            previous = cells(each.previous) if each.previous else [None] * len(current)
+        for workload in workloads:
+            current = cells(workload.current)
+            previous = cells(workload.previous) if workload.previous else [None] * len(current)
             rows.append(
-                [each.name, *(_with_previous(*pair, self._number) for pair in zip(current, previous, strict=True))]
+                [workload.name, *(_with_previous(*pair, self._number) for pair in zip(current, previous, strict=True))]
             )
         return Table(self.words["people"], self._list("people_columns"), rows, self.words["people_note"])
 

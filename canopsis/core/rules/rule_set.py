@@ -96,7 +96,7 @@ def build_rule_set(
 
     Unchanged rules are reused from ``before``, which must have been built with the same lookup tables.
     """
-    previous_by_id = {each.rule.id: each for each in before.rules} if before is not None else {}
+    previous_by_id = {rule.rule.id: rule for rule in before.rules} if before is not None else {}
     compiled: list[LoadedRule[R, A]] = []
     refused: list[InvalidRule] = []
     for place, document in enumerate(documents):
@@ -111,7 +111,7 @@ def build_rule_set(
             refused.append(error)
     compiled.sort(key=lambda each: (each.rule.priority, each.rule.id))
     rules = tuple(each if each.place == place else replace(each, place=place) for place, each in enumerate(compiled))
-    selectors = [each.rule.selector() for each in rules]
+    selectors = [rule.rule.selector() for rule in rules]
     return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
 
 

@@ -55,7 +55,7 @@ def list_covered_periods(
 ) -> list[Period]:
     """Return the periods of ``hours`` on these days. A holiday has none or, with ``as_sundays``, those of a Sunday."""
     zone, by_weekday = zone_of(timezone), _spans_by_weekday(hours)
-    parsed = [parse_holiday(each) for each in holidays]
+    parsed = [parse_holiday(holiday) for holiday in holidays]
     yearly = {(day.month, day.day) for day, _, is_yearly in parsed if is_yearly}
     dated = [(start, end) for start, end, is_yearly in parsed if not is_yearly and start <= last and first <= end]
     periods: list[Period] = []

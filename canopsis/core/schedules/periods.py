@@ -88,7 +88,7 @@ def _bounds(name: str) -> tuple[date, date]:
     if found is None:
         raise ValueError(name)
     year = int(found[1])
-    quarter, week, month, day = (None if each is None else int(each) for each in found.groups()[1:])
+    quarter, week, month, day = (None if group is None else int(group) for group in found.groups()[1:])
     if week is not None:
         first = date.fromisocalendar(year, week, 1)
         return first, first + 7 * DAY

@@ -141,7 +141,11 @@ class _Pattern:
             period = list(group)
             size = len(period) * len(self._times)
             spend(_STEPS_PER_DAY + len(self._positions))
-            indexes = {each - 1 if each > 0 else size + each for each in self._positions if abs(each) <= size}
+            indexes = {
+                position - 1 if position > 0 else size + position
+                for position in self._positions
+                if abs(position) <= size
+            }
             for index in sorted(indexes):
                 day_index, time_index = divmod(index, len(self._times))
                 yield datetime.combine(period[day_index], self._times[time_index])

@@ -70,7 +70,7 @@ class ServiceRow:
 
     @property
     def availability(self) -> float | None:
-        return as_percent(sum((each.totals for each in self.days), Totals()).availability)
+        return as_percent(sum((day.totals for day in self.days), Totals()).availability)
 
     @property
     def measured_since(self) -> date | None:
@@ -88,7 +88,7 @@ class ServiceGroup:
 
     @property
     def condition(self) -> Condition:
-        return worst_of(*(each.condition for each in self.rows))
+        return worst_of(*(row.condition for row in self.rows))
 
 
 def recent_incidents(updates: Sequence[IncidentUpdate], now: float) -> list[PublicIncident]:
@@ -97,7 +97,7 @@ def recent_incidents(updates: Sequence[IncidentUpdate], now: float) -> list[Publ
     for update in updates:
         by_incident.setdefault(update.incident, []).append(update)
     incidents = map(PublicIncident, by_incident.values())
-    return [each for each in incidents if each.is_open or each.latest.created > now - DAYS * 86_400]
+    return [incident for incident in incidents if incident.is_open or incident.latest.created > now - DAYS * 86_400]
 
 
 def build_row(
@@ -141,6 +141,6 @@ def group_rows(rows: Sequence[ServiceRow]) -> list[ServiceGroup]:
 
 def overall_condition(rows: Sequence[ServiceRow], incidents: Sequence[PublicIncident]) -> str:
     """Return the worst condition for the banner, or ``incident`` if one is open and no service shows a failure."""
-    worst = worst_of(*(each.condition for each in rows))
-    has_open_incident = any(each.is_open for each in incidents)
+    worst = worst_of(*(row.condition for row in rows))
+    has_open_incident = any(incident.is_open for incident in incidents)
     return "incident" if has_open_incident and worst not in ("outage", "degraded") else worst

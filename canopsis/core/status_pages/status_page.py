@@ -89,7 +89,7 @@ class StatusPage(ConfigObject, kw_only=True):
 
     @property
     def service_ids(self) -> list[str]:
-        return [each.business_service for each in self.services]
+        return [service.business_service for service in self.services]
 
     @property
     def has_sign_up_form(self) -> bool:
@@ -105,11 +105,11 @@ class StatusPage(ConfigObject, kw_only=True):
 
     def names_of(self, service_ids: Collection[str]) -> str:
         """Return the public names of those business services that are on the page, separated by commas."""
-        names = [each.name for each in self.services]
+        names = [service.name for service in self.services]
         return ", ".join(
-            f"{each.name} ({each.group})" if each.group and names.count(each.name) > 1 else each.name
-            for each in self.services
-            if each.business_service in service_ids
+            f"{service.name} ({service.group})" if service.group and names.count(service.name) > 1 else service.name
+            for service in self.services
+            if service.business_service in service_ids
         )
 
     def allows_domain_of(self, address: str) -> bool:

@@ -50,7 +50,7 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
         timezone: The zone in which times of day are compared.
     """
     # A business service always follows its members, and its alarm is meant to stand alone.
-    noisy = [each for each in alarms if not each.was_quiet and each.host != BUSINESS_SERVICES_HOST]
+    noisy = [alarm for alarm in alarms if not alarm.was_quiet and alarm.host != BUSINESS_SERVICES_HOST]
     by_entity = _index(noisy, lambda each: each.entity_id)
     found = [
         *filter(None, (_window(own, timezone, now) or _delay(own) for own in by_entity.values())),
@@ -63,8 +63,8 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
 
 def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict[str, list[PastAlarm]]:
     found = defaultdict(list)
-    for each in alarms:
-        found[key(each)].append(each)
+    for alarm in alarms:
+        found[key(alarm)].append(alarm)
     return found
 
 
@@ -110,8 +110,8 @@ def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
     check, found = alarms[0], find_recurrence(alarms, zone_of(timezone), now)
     if found is None:
         return None
-    names = [_WEEKDAYS[each] for each in found.weekdays]
-    rrule = f"FREQ=WEEKLY;BYDAY={','.join(each[:2].upper() for each in names)}" if names else "FREQ=DAILY"
+    names = [_WEEKDAYS[weekday] for weekday in found.weekdays]
+    rrule = f"FREQ=WEEKLY;BYDAY={','.join(name[:2].upper() for name in names)}" if names else "FREQ=DAILY"
     when = f"every {', '.join(names) or 'day'} between {found.start:%H:%M} and {found.stop:%H:%M} ({timezone})"
     times = {"start": found.start.isoformat(), "stop": found.stop.isoformat(), "timezone": timezone, "rrule": rrule}
     return _rule_suggestion(
@@ -156,7 +156,7 @@ def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequenc
 
 
 def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
-    by_service = _index((each for each in alarms if each.service is not None), lambda each: each.service or "")
+    by_service = _index((alarm for alarm in alarms if alarm.service is not None), lambda each: each.service or "")
     for found in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
         evidence = _evidence(found.cause, [found.follower], [found], same_host=True)
         selection = {"cause": {"resource": found.cause}, "pattern": {"resource": found.follower}}
@@ -186,27 +186,27 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
     checks = {entity_id: own[0] for entity_id, own in by_entity.items()}
     by_host = _index((each for own in by_entity.values() for each in own), lambda each: each.host)
     sequences = [
-        each
-        for each in find_sequences(Onset(x.opened, name, "") for name, own in by_entity.items() for x in own)
-        if each.times >= MIN_SHARE_FOLLOWED * each.out_of
-        and not _is_explained(checks[each.cause], checks[each.follower], parents)
+        sequence
+        for sequence in find_sequences(Onset(x.opened, name, "") for name, own in by_entity.items() for x in own)
+        if sequence.times >= MIN_SHARE_FOLLOWED * sequence.out_of
+        and not _is_explained(checks[sequence.cause], checks[sequence.follower], parents)
     ]
 
     # Two parents would mean that both must be down, so suggest only the one that the host follows most often.
     parent_of: dict[str, AlarmSequence] = {}
-    for each in sequences:
-        follower = checks[each.follower]
-        are_hosts = checks[each.cause].service is None and follower.service is None
+    for sequence in sequences:
+        follower = checks[sequence.follower]
+        are_hosts = checks[sequence.cause].service is None and follower.service is None
         if are_hosts and follower.host in parents and not parents[follower.host]:
-            parent_of.setdefault(follower.host, each)
+            parent_of.setdefault(follower.host, sequence)
     as_parent: dict[str, list[AlarmSequence]] = defaultdict(list)
     by_rule: dict[str, list[AlarmSequence]] = defaultdict(list)
-    for each in sequences:
-        parent = parent_of.get(checks[each.follower].host)
-        if each is parent:
-            as_parent[each.cause].append(each)
-        elif parent is None or checks[each.cause].service is not None:
-            by_rule[each.cause].append(each)
+    for sequence in sequences:
+        parent = parent_of.get(checks[sequence.follower].host)
+        if sequence is parent:
+            as_parent[sequence.cause].append(sequence)
+        elif parent is None or checks[sequence.cause].service is not None:
+            by_rule[sequence.cause].append(sequence)
 
     for cause, found in as_parent.items():
         parent_name, hosts = checks[cause].name, {checks[each.follower].host for each in found}

@@ -74,7 +74,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
 
     The rule must be valid. It is treated as enabled, and other rules of its kind are ignored.
     """
-    noisy = [each for each in alarms if not each.was_quiet]
+    noisy = [alarm for alarm in alarms if not alarm.was_quiet]
     if isinstance(rule, GroupingRule):
         return _summarise(_grouped_by_rule(_rule_set(grouping_rule.KIND, rule), noisy))
     if isinstance(rule, MaintenanceWindow):
@@ -86,7 +86,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
 
 def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
     """Return how past alarms would have been grouped if ``parent`` had been the parent host of ``hosts``."""
-    own = [each for each in alarms if not each.was_quiet and (each.host in hosts or each.name == parent)]
+    own = [alarm for alarm in alarms if not alarm.was_quiet and (alarm.host in hosts or alarm.name == parent)]
     with_parent = {each: {**each.fields, "parents": [parent] if each.host in hosts else []} for each in own}
     return _summarise(_newly_grouped(RuleSet(), with_parent))
 
@@ -124,7 +124,9 @@ def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Out
     [rule] = rules.rules
     is_cause = rule.act.is_cause or (lambda _fields: False)
     # A rule that declares hosts down affects alarms that it does not match.
-    involved = (each for each in alarms if rule.rule.by == "host" or rule.matches(each.fields) or is_cause(each.fields))
+    involved = (
+        alarm for alarm in alarms if rule.rule.by == "host" or rule.matches(alarm.fields) or is_cause(alarm.fields)
+    )
     return _newly_grouped(rules, {each: each.fields for each in involved})
 
 

@@ -74,7 +74,7 @@ class Inspector:
     def inspect(self, status: Status, now: float, web_servers: Sequence[UnreachableServer] = ()) -> Findings:
         """Return the failures in a status report. Unreachable web servers are passed separately, in ``web_servers``."""
         findings = Findings()
-        instances = [each for each in status["engines"] if not each.get("ended")]
+        instances = [engine for engine in status["engines"] if not engine.get("ended")]
         progressing = self._track_progress(instances, now)
         findings.events_pass = any(each["_id"] in progressing and each.get("partitions") for each in instances)
         if findings.events_pass:
@@ -84,7 +84,7 @@ class Inspector:
             if problem["severity"] == "down":
                 findings.add(SITE, f"{problem['where']}: {problem['what']}; {problem['todo']}".removesuffix("; "))
 
-        servers = {each["name"]: each["reachable"] and not each["blocked"] for each in status["servers"]}
+        servers = {server["name"]: server["reachable"] and not server["blocked"] for server in status["servers"]}
         # Engines wait for these servers, so they make no progress without them.
         can_progress = all(servers.get(name) for name in _SERVERS)
         for instance in instances:
@@ -113,7 +113,8 @@ class Inspector:
         """Return the ids of the instances that have received events since the previous check."""
         before = self._counts
         self._counts = {
-            each["_id"]: sum(tally["in"] for tally in each.get("counters", {}).values()) for each in instances
+            instance["_id"]: sum(tally["in"] for tally in instance.get("counters", {}).values())
+            for instance in instances
         }
         # A restart resets the count, which is no evidence that events pass.
         progressing = {name for name, count in self._counts.items() if count > before.get(name, count)}
@@ -149,7 +150,7 @@ class Inspector:
         *,
         now: float,
     ) -> None:
-        silent_since = {each["host"]: now - each["age"] for each in instances if not each["alive"]}
+        silent_since = {instance["host"]: now - instance["age"] for instance in instances if not instance["alive"]}
         for host, server in self._lost_servers.assign_hosts(servers, silent_since, now):
             todo = f"on that host: service {server.service} status"
             findings.add(host_key(host), f"{server.service} on {server.address} is unavailable: {server.error}; {todo}")
@@ -166,7 +167,7 @@ def _unreachable_members(status: Status) -> list[UnreachableServer]:
 
 def _inspect_senders(instances: Sequence[Mapping[str, Any]], findings: Findings) -> None:
     """Add a failure to ``findings`` for notification senders that are running but whose periodic task fails."""
-    senders = [each for each in instances if each["alive"] and _SENDER in each.get("engines", ())]
+    senders = [instance for instance in instances if instance["alive"] and _SENDER in instance.get("engines", ())]
     # Another host takes over from a stuck sender. One whose beat fails with an error keeps its lease.
     able_to_take_over = [each for each in senders if _SENDER not in each.get("stuck_beats", ())]
     for sender in able_to_take_over or senders:

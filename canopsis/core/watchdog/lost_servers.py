@@ -34,7 +34,7 @@ class LostServers:
         self, servers: Sequence[UnreachableServer], silent_since: Mapping[str, float], now: float
     ) -> list[tuple[str, UnreachableServer]]:
         """Return (host name, server) for each server whose host seems down. ``silent_since`` has last heartbeats."""
-        lost = [each for each in servers if not any(text in each.error.lower() for text in _HOST_IS_UP)]
+        lost = [server for server in servers if not any(text in server.error.lower() for text in _HOST_IS_UP)]
         self._lost_at = {each.address: self._lost_at.get(each.address, now) for each in lost}
         return [(self._find_host(each.address, silent_since), each) for each in lost]
 

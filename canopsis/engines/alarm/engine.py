@@ -188,7 +188,7 @@ class AlarmEngine(Engine):
             history = ProcessedEvents(changing, {entity: memory[entity].alarm for entity in may_change}, ctx)
             self._order.load([event for event in changing if type(event) is Check], ctx)
             effects.envelope.set_logged(history.logged)
-        has_business_services = any(each.name == change_feed.MEMBER_ALARMS for each in topics)
+        has_business_services = any(topic.name == change_feed.MEMBER_ALARMS for topic in topics)
         work = _BatchState(effects, AlarmWrites(ctx.new_id), now, rules, batch.envelope, has_business_services, storm)
         for index, event in zip(acting, events, strict=True):
             if history is not None and event.entity_id in may_change:

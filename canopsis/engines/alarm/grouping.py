@@ -97,7 +97,7 @@ class AlarmGrouper:
         self._schedule_regroups(self._causes.settle(now), read, now)
         self._last_run = now
         done = changed.done
-        since = min((each.since for each in self._retries.values()), default=None)
+        since = min((retry.since for retry in self._retries.values()), default=None)
         is_far_behind = since is not None and now - since >= change_feed.LIST_JOINING_AFTER
         joining = sorted(self._retries.keys() - self._without_cause(self._retries)) if is_far_behind else []
         if (since, joining) != self._stored_pending or done or reload_all:

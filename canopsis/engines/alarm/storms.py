@@ -80,7 +80,7 @@ class StormLookups:
     def load(self, batch: Batch, changing: Sequence[Event], ctx: Context) -> StormBatch | None:
         """Return the hosts' state, or None if ``changing`` is no storm or no host has an alarm. Raises StoreError."""
         checks = [each for each in changing if type(each) is Check]
-        openings = [each for each in checks if each.state and self._memory[each.entity_id].alarm is None]
+        openings = [check for check in checks if check.state and self._memory[check.entity_id].alarm is None]
         if len(openings) < MIN_OPENINGS:
             return None
         return self._failed.attempt("grouping of new alarms", self._load_hosts, openings, batch, ctx)
@@ -111,8 +111,8 @@ class StormLookups:
 
     def _find_alarms(self, hosts: Collection[str], ctx: Context) -> list[Alarm]:
         entity_ids = [id_of(host) for host in hosts]
-        found = [self._memory[each].alarm for each in entity_ids if each in self._memory]
-        if uncached := [each for each in entity_ids if each not in self._memory]:
+        found = [self._memory[entity_id].alarm for entity_id in entity_ids if entity_id in self._memory]
+        if uncached := [entity_id for entity_id in entity_ids if entity_id not in self._memory]:
             found += ctx.ask(alarms.open_alarms, uncached).values()
         return [alarm for alarm in found if alarm is not None]
 

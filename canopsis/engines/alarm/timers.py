@@ -39,10 +39,10 @@ class AlarmTimers:
         due = ctx.ask(alarms.find_due, now, MAX_DUE_ALARMS, waiting, self._failed.attempt)
         if not self._has_checked_delays:
             due_ids = {alarm.id for alarm in due}
-            for each in ctx.ask(alarms.with_timers, MAX_DUE_ALARMS, self._failed.attempt):
-                expected = self._failed.attempt(f"timers of alarm {each.id}", next_wake, each, self._rules)
-                if each.id not in due_ids and expected != each.wake_at:
-                    due.append(each)
+            for timer in ctx.ask(alarms.with_timers, MAX_DUE_ALARMS, self._failed.attempt):
+                expected = self._failed.attempt(f"timers of alarm {timer.id}", next_wake, timer, self._rules)
+                if timer.id not in due_ids and expected != timer.wake_at:
+                    due.append(timer)
             self._has_checked_delays = True
         before, self._woken = self._woken, {key: self._woken[key] for key in waiting}
         for alarm in due:

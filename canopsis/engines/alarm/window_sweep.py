@@ -77,9 +77,9 @@ class WindowSweep:
         if from_scratch or were_edited or now >= self._next_change:
             self._compare(windows, now, from_scratch=from_scratch)
         self._last_run = now
-        due = [each for each in self._sweeps if each.due <= now]
+        due = [sweep for sweep in self._sweeps if sweep.due <= now]
         found = _alarms(due, windows, ctx) if due else []
-        self._sweeps = [each for each in self._sweeps if each.due > now]
+        self._sweeps = [sweep for sweep in self._sweeps if sweep.due > now]
         # An alarm that cannot be compared is woken too, or a deleted window could go on muting it.
         stale = (
             each
@@ -110,7 +110,7 @@ def _is_current(alarm: Document, windows: Windows, now: float) -> bool:
 
 
 def _alarms(sweeps: list[_Sweep], windows: Windows, ctx: Context) -> list[Document]:
-    patterns = [pattern for each in sweeps for pattern in each.patterns]
-    is_any = any(each.windows is None for each in sweeps)
-    marked = None if is_any else [name for each in sweeps for name in each.windows or ()]
+    patterns = [pattern for sweep in sweeps for pattern in sweep.patterns]
+    is_any = any(sweep.windows is None for sweep in sweeps)
+    marked = None if is_any else [name for sweep in sweeps for name in sweep.windows or ()]
     return ctx.ask(alarms.find_for_windows, patterns if len(patterns) <= MAX_PATTERNS else [{}], marked, windows.fields)

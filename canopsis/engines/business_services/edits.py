@@ -51,5 +51,5 @@ class PendingEdit:
 
 
 def _new_patterns(service: BusinessService, before: Node | None) -> list[dict[str, Any]]:
-    known = {repr(each.pattern) for each in before.definition.members} if before else set()
-    return [each.pattern for each in service.members if each.pattern and repr(each.pattern) not in known]
+    known = {repr(member.pattern) for member in before.definition.members} if before else set()
+    return [member.pattern for member in service.members if member.pattern and repr(member.pattern) not in known]

@@ -64,7 +64,7 @@ class MemberAlarms:
             touched |= self._journal.active_ids("alarm") - self.ids.keys()
         else:
             touched = self._put_alarms(*current_alarms(changed, ALARM_FIELDS, ctx))
-        touched.update(each.entity_id for each in changed.member_changes)
+        touched.update(change.entity_id for change in changed.member_changes)
         affected = self._hosts.find_host_checks(touched, ctx)
         self._record_changes(changed.member_changes, second, ctx, windows_changed=windows_changed)
 
@@ -147,10 +147,10 @@ class MemberAlarms:
         key: Key = ("alarm", entity_id)
         for entity in ctx.ask(entities.by_ids, [entity_id]).values():
             periods = ctx.ask(histories.maintenance_periods, entity, span, via_business_services=False)
-            for each in intervals(span, (), periods):
-                status = self._journal.status(key)._replace(maintenance=each.maintenance, excused=each.excused)
-                if status != self._journal.status(key) or each.start < self._last_change(entity_id):
-                    self._journal.overwrite(key, status, int(each.start))
+            for interval in intervals(span, (), periods):
+                status = self._journal.status(key)._replace(maintenance=interval.maintenance, excused=interval.excused)
+                if status != self._journal.status(key) or interval.start < self._last_change(entity_id):
+                    self._journal.overwrite(key, status, int(interval.start))
 
     def _follow_sources(self, second: int, ctx: Context) -> set[str]:
         journal, silent = self._journal, ctx.ask(members.silent_sources)

@@ -248,9 +248,9 @@ class Recorder:
         if record.alarm_state and not state:
             record.recovered_at = now
         record.alarm_state = state
-        causes = [each for each in health.members if each.is_cause]
+        causes = [member for member in health.members if member.is_cause]
         if state != health.state:
-            causes = [each for each in causes if each.unexcused_state or not each.excused]
+            causes = [cause for cause in causes if cause.unexcused_state or not cause.excused]
         self._events[node.definition.id] = check_event(
             node.definition, state, health.output, now, causes=causes, recovered_at=record.recovered_at
         )

@@ -96,7 +96,7 @@ class Reviser:
         if kind in MARK_KINDS:
             return [graph.nodes[name]] if name in graph.nodes else []
         members = map(graph.members.get, self._tracker.evidence.affected_by(key))
-        return [link.node for each in members if each is not None for link in each.links]
+        return [link.node for member in members if member is not None for link in member.links]
 
     def _revise(
         self, node: Node, revision: PendingRevision, changed: Set[str], *, recorder: Recorder, ctx: Context
@@ -121,8 +121,9 @@ def _proposal_writes(
     recorded, deleted = ctx.ask(history.load, name, span, ctx.now), ctx.ask(sums.last_deleted_span, name)
     span = Period(max(span.start, recorded.versions[0].since, deleted.stop if deleted else 0), span.stop)
     found = (
-        each
-        for each in propose_corrections(recorded, replayed, span)
-        if each.start >= exact_since or (each.counts_as == "down" and each.stop - each.start >= MIN_UNCERTAIN_OUTAGE)
+        correction
+        for correction in propose_corrections(recorded, replayed, span)
+        if correction.start >= exact_since
+        or (correction.counts_as == "down" and correction.stop - correction.start >= MIN_UNCERTAIN_OUTAGE)
     )
     return ctx.ask(proposals.replacement, name, span, list(islice(found, MAX_PROPOSALS)), now=ctx.now)

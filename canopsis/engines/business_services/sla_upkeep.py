@@ -53,7 +53,9 @@ class SlaUpkeep:
             return self._daily_sums(versions, recorded_until, now, ctx), events
 
         results = self._failed.attempt_batch("SLA of business service", visited, visit)
-        return [each for writes, _ in results for each in writes], [each for _, events in results for each in events]
+        return [write for writes, _ in results for write in writes], [
+            event for _, events in results for event in events
+        ]
 
     def _daily_sums(self, versions: Versions, recorded_until: int, now: float, ctx: Context) -> list[Operation]:
         due = []

@@ -108,8 +108,8 @@ class MemberTracker:
         if edit is None:
             return set()
         # Half a page leaves time for the changes that this run must evaluate too.
-        for each in edit.next_candidates(ENTITIES_PER_RUN // 2, self._failed.attempt, ctx):
-            self._put_entity(edit.graph, each)
+        for candidate in edit.next_candidates(ENTITIES_PER_RUN // 2, self._failed.attempt, ctx):
+            self._put_entity(edit.graph, candidate)
         if not edit.is_loaded:
             return set()
         self._edit = None
@@ -187,16 +187,16 @@ class MemberTracker:
 
     def _update_entities(self, candidates: Sequence[Candidate], second: int) -> None:
         """Apply changed entities, and remember which business services gained or lost members."""
-        for each in candidates:
-            entity_id = each.entity_id
-            was_missing, is_missing = not self.evidence.sources.get(entity_id), not each.sources
+        for candidate in candidates:
+            entity_id = candidate.entity_id
+            was_missing, is_missing = not self.evidence.sources.get(entity_id), not candidate.sources
             before = self._direct_containers(entity_id)
-            if before and not each.is_unreadable and was_missing != is_missing:
+            if before and not candidate.is_unreadable and was_missing != is_missing:
                 if is_missing:
                     self._with_new_members.update(node.definition.id for node in before)
                 else:
                     self._journal.overwrite(("missing", entity_id), OFF, second, before=ON)
-            self._put_entities([each])
+            self._put_entities([candidate])
             self._with_new_members.update(node.definition.id for node in before ^ self._direct_containers(entity_id))
 
     def _direct_containers(self, entity_id: str) -> set[Node]:
@@ -218,15 +218,15 @@ class MemberTracker:
             evidence.remove_member(entity_id)
 
     def _put_entities(self, candidates: Iterable[Candidate]) -> None:
-        for each in candidates:
-            entity_id = each.entity_id
-            self._put_entity(self.graph, each)
+        for candidate in candidates:
+            entity_id = candidate.entity_id
+            self._put_entity(self.graph, candidate)
             if self._edit is not None:
-                self._put_entity(self._edit.graph, each)
-            if each.is_unreadable:
+                self._put_entity(self._edit.graph, candidate)
+            if candidate.is_unreadable:
                 continue
             containers = self._containers(entity_id)
-            if each.recorded in (None, containers):
+            if candidate.recorded in (None, containers):
                 self._unrecorded.pop(entity_id, None)
             else:
                 self._unrecorded[entity_id] = containers
@@ -271,7 +271,7 @@ class MemberTracker:
         """Record which business services are under a maintenance window, including those that have no alarm."""
         periods = (period for _, period in next_periods(windows, now, self._failed))
         self._windows_valid_until = min(
-            (each.start if each.start > now else each.stop for each in periods), default=inf
+            (period.start if period.start > now else period.stop for period in periods), default=inf
         )
         for entity_id, node in self._node_of_entity.items():
             facts = KnownEntity(team=node.definition.team, business_services=self._containers(entity_id).ids)

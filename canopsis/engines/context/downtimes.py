@@ -47,6 +47,6 @@ class Downtimes:
         changed = (name for name in authors if after[name] != before.get(name))
         updates = (rules.update_of(KIND.name, after[name], authors[name]) for name in changed)
         effects.write[rules.COLLECTION] = [
-            rules.guarded_write(each, self._stored.get(each.document["id"])) for each in updates
+            rules.guarded_write(update, self._stored.get(update.document["id"])) for update in updates
         ]
         effects.write[rules.VERSIONS] = [rules.next_version(KIND.name)]

@@ -100,7 +100,7 @@ class ContextEngine(Engine):
 
     def _has_rule_for_services(self, ctx: Context) -> bool:
         """Return whether new services need their timers anyway. The result may be stale: the beat checks again."""
-        return any(each.rule.watch == "service" for each in self._silence_rules.current(ctx).rules)
+        return any(rule.rule.watch == "service" for rule in self._silence_rules.current(ctx).rules)
 
     def _load_entities(
         self,

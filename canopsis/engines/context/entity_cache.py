@@ -48,7 +48,7 @@ class KnownEntities:
         if len(self.facts) >= MAX_CACHED_ENTITIES:
             self.forget(None)
         facts = self.facts
-        if stale := [each for each in events if each.entity_id not in facts or type(each) in INVALIDATING_EVENTS]:
+        if stale := [event for event in events if event.entity_id not in facts or type(event) in INVALIDATING_EVENTS]:
             wanted = self.to_read(stale)
             self.take(stale, wanted, ctx.ask(entities.by_ids, sorted(wanted)))
 

@@ -75,11 +75,11 @@ class SilenceMonitor:
     @property
     def gives_teams_to_services(self) -> bool:
         """Whether any silence rule (which detects missing events) assigns a team to services whose host has none."""
-        return any(each.rule.watch == "service" and each.rule.team for each in self._rules.rules)
+        return any(rule.rule.watch == "service" and rule.rule.team for rule in self._rules.rules)
 
     def select_watchable(self, service_ids: Sequence[str]) -> list[str]:
         """Return those of the services to which a silence rule or a heartbeat may apply."""
-        has_rule = any(each.rule.watch == "service" for each in self._rules.rules)
+        has_rule = any(rule.rule.watch == "service" for rule in self._rules.rules)
         return [name for name in service_ids if has_rule or name in self._heartbeats]
 
     def refresh(self, ctx: Context) -> None:
@@ -100,7 +100,7 @@ class SilenceMonitor:
 
         It is empty if no such rule has ever existed.
         """
-        inactive = " ".join(each.rule.id for each in self._rules.rules if not each.is_active(now))
+        inactive = " ".join(rule.rule.id for rule in self._rules.rules if not rule.is_active(now))
         return f"{self._versions[_RULES]}/{crc32(inactive.encode())}" if self._versions[_RULES] else ""
 
     def check_entity(

@@ -81,7 +81,7 @@ class EntityTimers:
             advance["heartbeats"] = self._monitor.heartbeats_version
             effects.write = {entities.COLLECTION: self._heartbeat_writes(now, ctx)}
         # Entities that are due only for a silence check have not changed.
-        edited = [*(each["_id"] for each in due if each["wake_at"] == DUE_NOW), *(each["_id"] for each in heirs)]
+        edited = [*(each["_id"] for each in due if each["wake_at"] == DUE_NOW), *(heir["_id"] for heir in heirs)]
         edited += created.ids
         has_consumer = bool(edited) and ctx.ask(change_feed.is_subscribed, now)
         if has_consumer:
@@ -107,9 +107,9 @@ class EntityTimers:
         found = ctx.ask(entity_timers.find_due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
         services_by_host: dict[str, list[Document]] = {}
-        for each in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
-            if names := self._find_names(each):
-                services_by_host.setdefault(names["component"], []).append(each)
+        for entity in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
+            if names := self._find_names(entity):
+                services_by_host.setdefault(names["component"], []).append(entity)
         due: list[Document] = []
         heirs: list[Document] = []
         for each in found:
@@ -136,12 +136,12 @@ class EntityTimers:
         self, documents: Sequence[Document], progress: SilenceJobProgress, now: float, ctx: Context
     ) -> tuple[list[Operation], set[str]]:
         """Check entities for overdue events. Return the resulting writes, and the ids for which the check raised."""
-        existing = [each for each in documents if not each.get("deleted")]
+        existing = [document for document in documents if not document.get("deleted")]
         stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
         check = partial(self._monitor.check_entity, stored=stored, now=now, awake_since=progress.since, ctx=ctx)
         changes = [(each, self._failed.attempt(f"entity {each['_id']}", check, each)) for each in existing]
         operations = entity_timers.updates_if_unchanged((each, fields) for each, fields in changes if fields)
-        operations += [entity_timers.removal_write(each) for each in documents if each.get("deleted")]
+        operations += [entity_timers.removal_write(document) for document in documents if document.get("deleted")]
         return operations, {each["_id"] for each, fields in changes if fields is None}
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
@@ -151,7 +151,7 @@ class EntityTimers:
         """
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
         names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
-        facts = [fact for each in names for fact in entities_of(internal_event(Check, each, now))]
+        facts = [fact for name in names for fact in entities_of(internal_event(Check, name, now))]
         writes = EntityWrites(now)
         writes.register(facts, ctx.ask(entities.by_ids, sorted({fact.id for fact in facts})))
         return [*writes.operations(), entity_timers.wake_connector_entities(connector_id(**source))]
@@ -171,9 +171,9 @@ def _has_pending_event(document: Document) -> bool:
 
 def _events(due: Sequence[Document], heirs: Sequence[Document], now: float) -> Iterator[Event]:
     changed = {each["_id"]: each for each in due if _is_changed(each)}
-    for each in heirs:
-        if each["_id"] not in changed:
-            yield structs.replace(internal_event(EntityUpdated, _names(each), now), extra={INHERITED: True})
+    for heir in heirs:
+        if heir["_id"] not in changed:
+            yield structs.replace(internal_event(EntityUpdated, _names(heir), now), extra={INHERITED: True})
     for each in changed.values():
         yield internal_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
     for each in due:

@@ -89,7 +89,7 @@ class SenderSnapshot:
 
     @cached_property
     def team_names(self) -> dict[str, str]:
-        return {each.id: each.name for each in self.teams.values() if each.name}
+        return {team.id: team.name for team in self.teams.values() if team.name}
 
     def add_names(self, alert: Mapping[str, Any]) -> dict[str, Any]:
         return with_names(alert, self.person_names, self.team_names)

@@ -70,7 +70,9 @@ class Digests:
         if not is_crowded and not self._ctx.ask(digests.has_several_handovers, self._lane):
             return False
 
-        messages = [self._render(each) for each in self._ctx.ask(digests.find_candidates, self._lane, held_back)]
+        messages = [
+            self._render(candidate) for candidate in self._ctx.ask(digests.find_candidates, self._lane, held_back)
+        ]
         summarized = [
             message.alert["alarm_id"]
             for message in messages
@@ -80,7 +82,7 @@ class Digests:
         if len(summarized) > 1 and allowance > 1:
             # The other messages about these alarms go with them, or the digest would overtake the earlier ones.
             alarm_ids = set(summarized)
-            messages = [each for each in messages if each.alert["alarm_id"] in alarm_ids]
+            messages = [message for message in messages if message.alert["alarm_id"] in alarm_ids]
         elif not is_crowded:
             return False
 
@@ -99,23 +101,23 @@ class Digests:
 def build_digest(messages: Sequence[Message]) -> Message:
     folded = tuple(
         DigestItem(
-            notification_id=each.id,
-            alarm_id=each.alert["alarm_id"],
-            subject=each.subject,
-            happened=each.happened,
-            webhook_subject=each.webhook_subject,
-            alarm=summarize_alarm(each.alert, each.happened, each.context),
+            notification_id=message.id,
+            alarm_id=message.alert["alarm_id"],
+            subject=message.subject,
+            happened=message.happened,
+            webhook_subject=message.webhook_subject,
+            alarm=summarize_alarm(message.alert, message.happened, message.context),
         )
-        for each in messages
+        for message in messages
     )
     return Message(
-        id=notifications.key_of("", "", " ".join(each.id for each in messages)),
+        id=notifications.key_of("", "", " ".join(message.id for message in messages)),
         rule="",
         happened=(DIGEST,),
         subject=digest_subject(folded),
         body=None,
         alert=messages[0].alert,
-        people=tuple(dict.fromkeys(name for each in messages for name in each.people)),
+        people=tuple(dict.fromkeys(name for message in messages for name in message.people)),
         folded=folded,
         webhook_subject=webhook_subjects.digest_subject(folded),
     )

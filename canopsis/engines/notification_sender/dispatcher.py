@@ -87,7 +87,7 @@ class Dispatcher:
                 return edits
         self._has_just_applied_edits = False
 
-        changes = [each for each in unread.changes if each is not alarm_changes.UNREADABLE]
+        changes = [change for change in unread.changes if change is not alarm_changes.UNREADABLE]
         self._delay_ends = {at for at in self._delay_ends if at > now}
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
         settled = ctx.ask(results.find_unreported, MAX_INPUTS)
@@ -98,7 +98,7 @@ class Dispatcher:
         decided, effects = self._decide_each(changes, {*due, *settled_alarm_ids}, now, ctx)
 
         # The inputs of an alarm whose round failed return to the feed for the next attempt. Its timers stay due.
-        postponed = [each for each in changes if each.alarm_id not in decided]
+        postponed = [change for change in changes if change.alarm_id not in decided]
         postponed += [AlarmChange(alarm_id, event_id="") for alarm_id in settled_alarm_ids if alarm_id not in decided]
         if postponed:
             entry = change_feed.insert_postponed(postponed, ctx.new_id(), now, delay=RETRY_SECONDS)
@@ -133,7 +133,7 @@ class Dispatcher:
     ) -> tuple[set[str], Effects]:
         """Decide which notifications to send, skipping alarms that raise. Return the handled alarm ids and writes."""
         # The worker may already have used a rule that is newer than the cache.
-        rules = {each.rule.id: each for each in self._rules.current(ctx, fresh=True).rules}
+        rules = {rule.rule.id: rule for rule in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)
         # Read this before the alarms, so that their grouping is at least this recent.
         grouped_until = ctx.ask(change_feed.grouped_until)
@@ -149,7 +149,7 @@ class Dispatcher:
                 StoredRecords(ctx, self._followers, attempt=self._failed.attempt, required=chosen),
                 rules=rules,
                 directory=directory,
-                changes=[each for each in changes if each.alarm_id in chosen],
+                changes=[change for change in changes if change.alarm_id in chosen],
                 woken=woken & chosen,
                 now=now,
                 grouped_until=grouped_until,
@@ -166,7 +166,7 @@ class Dispatcher:
             effects.write |= self._failed.attempt("saved pages", runbooks.record_saved_pages, result) or {}
             return chosen, effects
 
-        alarm_ids = sorted(woken.union(each.alarm_id for each in changes))
+        alarm_ids = sorted(woken.union(change.alarm_id for change in changes))
         attempts = self._failed.attempt_batch("notifications of alarm", alarm_ids, decide)
         # Alarms of one group affect each other, so those that passed one at a time need a common round.
         return attempts[0] if len(attempts) == 1 else decide([each for ids, _ in attempts for each in ids])
@@ -177,8 +177,8 @@ class Dispatcher:
             kinds = notifiers().things.values()
             directory = Directory.of(
                 declared,
-                tracking_notifiers={each.kind for each in kinds if each.tracks},
-                repeating_notifiers={each.kind for each in kinds if each.repeats},
+                tracking_notifiers={kind.kind for kind in kinds if kind.tracks},
+                repeating_notifiers={kind.kind for kind in kinds if kind.repeats},
                 inactive=ctx.ask(inactive_contacts.find_ids),
             )
             self._directory = declared, directory

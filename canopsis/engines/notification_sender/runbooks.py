@@ -34,7 +34,7 @@ class RoundRunbooks:
 
     def find_holds(self, alarms: Collection[Alarm], now: float) -> dict[str, RepairHold]:
         """Return the holds on these alarms, by alarm id. Raises StoreError."""
-        if not alarms or not any(each.rule.automatic for each in self._runbooks.rules):
+        if not alarms or not any(rule.rule.automatic for rule in self._runbooks.rules):
             return {}
         return self._failed.attempt("automatic repairs", self._read_holds, alarms, now) or {}
 

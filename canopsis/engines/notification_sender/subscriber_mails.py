@@ -94,7 +94,7 @@ class MailWriter:
         return mail
 
     def _describe_update(self, update: IncidentUpdate) -> tuple[str, list[str]]:
-        names = self._page.names_of([each.business_service for each in update.services])
+        names = self._page.names_of([service.business_service for service in update.services])
         paragraphs = [update.message, self._texts["affects"].format(names=names)] if names else [update.message]
         heading = self._texts["labelled"].format(label=self._texts[update.phase], text=update.title)
         return heading, [*paragraphs, f"{self._format.time(update.created)} ({self._page.timezone})"]
@@ -123,7 +123,7 @@ class MailWriter:
             color=self._page.color,
             text_color=self._page.text_color,
             heading=heading,
-            paragraphs=[each.splitlines() for each in paragraphs],
+            paragraphs=[paragraph.splitlines() for paragraph in paragraphs],
             button=button,
             footer=footer,
         )

@@ -99,7 +99,7 @@ class ShiftNotices:
         self, person: Contact, rotas: list[Rota], stored: Document | None, now: float
     ) -> _Decision | None:
         known = msgspec.convert(stored, KnownShifts) if stored else None
-        coming = (each for rota in rotas for each in self._list_coming_shifts(rota, now))
+        coming = (shift for rota in rotas for shift in self._list_coming_shifts(rota, now))
         record, notices = notify_contact(
             person,
             known,

@@ -92,7 +92,7 @@ class RetentionSweep:
                 applied_retention.COLLECTION: [
                     applied_retention.record_deletion(applied_retention.ALARMS, expired[-1]["resolved"])
                 ],
-                periods.COLLECTION: [each for each in archives if each],
+                periods.COLLECTION: [archive for archive in archives if archive],
             }
         )
 

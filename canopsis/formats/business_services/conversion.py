@@ -82,12 +82,12 @@ class Conversion(msgspec.Struct):
 
     def _remove_members(self, item: dict[str, Any], dropped: set[str]) -> bool:
         """Remove the ``dropped`` business services from the members of ``item``, and return whether it had any."""
-        lost = [name for each in item["members"] if (name := each.get("business_service")) in dropped]
+        lost = [name for member in item["members"] if (name := member.get("business_service")) in dropped]
         if not lost:
             return False
-        item["members"] = [each for each in item["members"] if each.get("business_service") not in dropped]
+        item["members"] = [member for member in item["members"] if member.get("business_service") not in dropped]
         self.note(item["id"], f"It no longer depends on what is left out: {', '.join(lost)}.")
-        total = sum(each.get("weight", 1) for each in item["members"])
+        total = sum(member.get("weight", 1) for member in item["members"])
         if isinstance(item.get("needs"), int) and item["needs"] > total > 0:
             self.note(item["id"], f"It needed {item['needs']} members. It now needs {total}.")
             item["needs"] = total

@@ -43,7 +43,7 @@ def convert(files: Sequence[SourceFile]) -> Conversion:
     names = [each.name for each in files]
     allowed = "files that define at least one node or service"
     if not found.items and found.skipped:
-        first = next(each for each in found.notes if each.text.startswith(LEFT_OUT))
+        first = next(note for note in found.notes if note.text.startswith(LEFT_OUT))
         raise InputError("files", names, allowed, f"{first.where}: {first.text.removeprefix(LEFT_OUT)}")
     if not found.items and not found.notes:
         raise InputError("files", names, allowed, problem="{value} defines nothing")

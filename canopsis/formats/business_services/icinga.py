@@ -162,7 +162,7 @@ def _node(process: str, name: str, value: str, *, where: str) -> _Node:
         fields={"name": name},
         operator=next(iter(operators), "&"),
         at_least=int(at_least[1]) if at_least else None,
-        members={_unescape(each): _member(process, each) for each in parts if each},
+        members={_unescape(part): _member(process, part) for part in parts if part},
     )
 
 

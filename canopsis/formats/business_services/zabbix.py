@@ -138,7 +138,7 @@ def read(file_name: str, text: str, found: Conversion) -> None:
         found.note(file_name, "Six severities become two: High and Disaster are critical, the others a warning.")
         found.note(file_name, f"Problem tags are matched in {TAGS_FIELD}, which each new problem fills in.")
     for key, service in by_id.items():
-        children = [by_id[each.serviceid] for each in service.children if each.serviceid in by_id]
+        children = [by_id[child.serviceid] for child in service.children if child.serviceid in by_id]
         if len(children) < len(service.children):
             found.note(ids[key], "Some of its children are invalid or not in the file, and are left out.")
         fields = _parent(service, children, ids, found) if service.children else _leaf(service)
@@ -168,7 +168,7 @@ def _valid_items(documents: Sequence[Any], struct: type[_Item], file_name: str, 
 
 
 def _leaf(service: _Service) -> dict[str, Any]:
-    conditions = [{TAGS_FIELD: {"$regex": _tag_expression(each)}} for each in service.problem_tags]
+    conditions = [{TAGS_FIELD: {"$regex": _tag_expression(tag)}} for tag in service.problem_tags]
     pattern = conditions[0] if len(conditions) == 1 else {"$and": conditions}
     # Zabbix sends nothing about a trigger until it has a problem.
     return {"members": [{"pattern": pattern, "when_missing": "ok"}] if conditions else []}
@@ -184,10 +184,10 @@ def _parent(service: _Service, children: Sequence[_Service], ids: dict[int, str]
     if rules and service.algorithm == _WORST_CHILD:
         found.note(own_id, "Its additional rules could only raise the severity of its worst child, and are left out.")
         rules = []
-    is_weighted = bool(rules) and all(each.is_weighted for each in rules)
-    if any(each.is_weighted != is_weighted for each in rules):
+    is_weighted = bool(rules) and all(rule.is_weighted for rule in rules)
+    if any(rule.is_weighted != is_weighted for rule in rules):
         found.note(own_id, "It has rules by count and by weight. Those by weight are left out.")
-        rules = [each for each in rules if not each.is_weighted]
+        rules = [rule for rule in rules if not rule.is_weighted]
 
     members = []
     for child in children:
@@ -209,9 +209,9 @@ def _parent(service: _Service, children: Sequence[_Service], ids: dict[int, str]
 
 
 def _thresholds(service: _Service, rules: Sequence[_StatusRule], total: int) -> dict[str, Any]:
-    critical = [each.needed(total) for each in rules if each.new_status >= _HIGH]
+    critical = [rule.needed(total) for rule in rules if rule.new_status >= _HIGH]
     critical += [1] if service.algorithm == _ALL_HAVE_PROBLEMS else []
-    warning = max((each.needed(total) for each in rules if each.new_status < _HIGH), default=0)
+    warning = max((rule.needed(total) for rule in rules if rule.new_status < _HIGH), default=0)
     if not critical:
         return {"needs": warning, "cap": "warning"}
     return {"needs": max(critical), "warn_below": warning if warning > max(critical) else None}

@@ -69,7 +69,7 @@ class Dependencies:
         links.check_count(place, self._count)
 
         attributes = given["attrs"] if isinstance(given.get("attrs"), dict) else {}
-        host, service, parent, parent_service = (_get_name(place, attributes, each) for each in _NAME_FIELDS)
+        host, service, parent, parent_service = (_get_name(place, attributes, field) for field in _NAME_FIELDS)
         # Icinga 2.13 has no redundancy_group, and treats all dependencies of a child as one group.
         group: str | int = ""
         if "redundancy_group" in attributes:

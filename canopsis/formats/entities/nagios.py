@@ -55,14 +55,16 @@ def read(lines: Iterable[str]) -> Iterator[ParseResult]:
 
 def _host_definitions(lines: Iterable[str], links: Links) -> list[Definition]:
     kept = []
-    for each in definitions(lines, _DIRECTIVES):
-        if each.kind in ("host", "hostdependency"):
-            kept.append(each)
-            check_count(f"line {each.line}", len(kept))
-        elif each.kind == "include":
-            links.skip(f"line {each.line}", "an include", f"only this file is read; {_USE_OBJECTS_CACHE}")
-        elif each.kind == "servicedependency" or (each.kind == "service" and "parents" in each.values):
-            links.skip(f"line {each.line}", "a dependency", ON_SERVICE)
+    for definition in definitions(lines, _DIRECTIVES):
+        if definition.kind in ("host", "hostdependency"):
+            kept.append(definition)
+            check_count(f"line {definition.line}", len(kept))
+        elif definition.kind == "include":
+            links.skip(f"line {definition.line}", "an include", f"only this file is read; {_USE_OBJECTS_CACHE}")
+        elif definition.kind == "servicedependency" or (
+            definition.kind == "service" and "parents" in definition.values
+        ):
+            links.skip(f"line {definition.line}", "a dependency", ON_SERVICE)
     return kept
 
 
@@ -140,6 +142,6 @@ def _skip_reason(values: Mapping[str, str]) -> str:
     if is_pattern or listed("hostgroup_name", "dependent_hostgroup_name"):
         return f"it names host groups or patterns; {_USE_OBJECTS_CACHE}"
     directives = ("notification_failure_options", "execution_failure_options")
-    if not any(_fails_when_down(values, each) for each in directives):
+    if not any(_fails_when_down(values, directive) for directive in directives):
         return NOT_WHEN_DOWN
     return "" if "".join(listed("dependency_period")) in ALWAYS else AT_TIMES

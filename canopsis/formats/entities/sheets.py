@@ -111,8 +111,8 @@ def _info_column_name(info: str) -> str:
 
 def _row_cells(entity: Mapping[str, Any], fields: Sequence[str], infos: Sequence[str]) -> list[str]:
     builtin = [
-        cells.encode_names(entity.get(each, [])) if each in _LIST_FIELDS else cells.encode_value(entity.get(each))
-        for each in fields
+        cells.encode_names(entity.get(field, [])) if field in _LIST_FIELDS else cells.encode_value(entity.get(field))
+        for field in fields
     ]
     others = [*map(entity.get(INFOS, {}).get, infos), entity.get("entity_id")]
     return [*builtin, *map(cells.encode_value, others)]

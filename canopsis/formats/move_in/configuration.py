@@ -46,7 +46,7 @@ def convert(account: Account, now: datetime) -> Conversion:
 
 def file_text(conversion: Conversion) -> str:
     """Return the items as YAML, below a comment that lists the notes."""
-    lines = ["Not carried over, or changed:", *(f"- {each.where}: {each.text}" for each in conversion.notes)]
+    lines = ["Not carried over, or changed:", *(f"- {note.where}: {note.text}" for note in conversion.notes)]
     # A line break in a name would end the comment.
     comments = ("".join(each if each.isprintable() else " " for each in line) for line in lines)
     return "".join(f"# {line}\n" for line in comments) + yaml_of(conversion.items)
@@ -109,8 +109,13 @@ class _AccountConverter:
 
     def add_team(self, team: SourceTeam) -> None:
         where = f"team {team.name}"
-        members = [self._contacts[each] for each in team.users if each in self._contacts]
-        rotas = [rota for each in self._account.schedules if each.team == team.id for rota in self._rotas[each.id]]
+        members = [self._contacts[user] for user in team.users if user in self._contacts]
+        rotas = [
+            rota
+            for schedule in self._account.schedules
+            if schedule.team == team.id
+            for rota in self._rotas[schedule.id]
+        ]
         rota = rotas[0] if len(rotas) == 1 else ""
         if team_id := self._add("team", team.name, {"name": team.name, "members": members, "rota": rota}, where=where):
             self._teams[team.id] = team_id

@@ -35,13 +35,15 @@ def read(data: Document, now: datetime) -> Account:
         with account.reading("team", team):
             users = [each["id"] for each in data["users"] if team["id"] in (each.get("teams") or [])]
             account.teams.append(SourceTeam(id=team["id"], name=team["name"], users=users))
-    shifts = {each["id"]: each for each in data["on_call_shifts"]}
+    shifts = {shift["id"]: shift for shift in data["on_call_shifts"]}
     for schedule in data["schedules"]:
         with account.reading("schedule", schedule):
             account.schedules.append(_read_schedule(schedule, shifts, now))
     for chain in data["escalation_chains"]:
         with account.reading("escalation policy", chain):
-            steps = [each for each in data["escalation_policies"] if each.get("escalation_chain_id") == chain["id"]]
+            steps = [
+                policy for policy in data["escalation_policies"] if policy.get("escalation_chain_id") == chain["id"]
+            ]
             account.policies.append(_read_chain(chain, steps, account))
     return account
 
@@ -66,11 +68,11 @@ def _read_schedule(document: Document, shifts: dict[str, Document], now: datetim
         team=document.get("team_id") or "",
         final_shifts=[
             SourceShift(
-                user=each["user_pk"],
-                start=datetime.fromisoformat(each["shift_start"]),
-                stop=datetime.fromisoformat(each["shift_end"]),
+                user=shift["user_pk"],
+                start=datetime.fromisoformat(shift["shift_start"]),
+                stop=datetime.fromisoformat(shift["shift_end"]),
             )
-            for each in document["final_shifts"]
+            for shift in document["final_shifts"]
         ],
     )
     if document.get("ical_url_primary") or document.get("ical_url_overrides"):
@@ -146,7 +148,7 @@ def _read_chain(chain: Document, steps: list[Document], account: Account) -> Esc
         if kind == "wait":
             delay += int(step.get("duration") or _DEFAULT_WAIT)
         elif kind == "notify_persons":
-            targets += [PolicyTarget(delay, "user", each) for each in step.get("persons_to_notify") or []]
+            targets += [PolicyTarget(delay, "user", person) for person in step.get("persons_to_notify") or []]
         elif kind == "notify_on_call_from_schedule" and step.get(kind):
             targets.append(PolicyTarget(delay, "schedule", step[kind]))
         elif kind == "notify_team_members" and step.get("team_to_notify"):

@@ -57,13 +57,13 @@ def read(data: Document, now: datetime) -> Account:
 
 
 def _read_user(user: Document) -> SourceUser:
-    methods = [each for each in user["contacts"] if each.get("status", {}).get("enabled", True)]
+    methods = [contact for contact in user["contacts"] if contact.get("status", {}).get("enabled", True)]
     return SourceUser(
         id=user["id"],
         login=user["username"],
         name=user.get("fullName") or "",
         timezone=user.get("timeZone") or "",
-        emails=[each["to"] for each in methods if each["method"] == "email"] or [user["username"]],
+        emails=[method["to"] for method in methods if method["method"] == "email"] or [user["username"]],
         phones=[f"+{item['to'].lstrip('+')}" for kind in _PHONE_METHODS for item in methods if item["method"] == kind],
         other_methods=[item["method"] for item in methods if item["method"] not in ("email", *_PHONE_METHODS)],
     )
@@ -77,8 +77,10 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         name=document["name"],
         timezone=document["timezone"],
         team=_owner_of(document),
-        final_shifts=[_read_shift(each, each["recipient"]) for each in periods if each.get("recipient", {}).get("id")],
-        overrides=[_read_shift(each, each["user"]) for each in document["overrides"]],
+        final_shifts=[
+            _read_shift(period, period["recipient"]) for period in periods if period.get("recipient", {}).get("id")
+        ],
+        overrides=[_read_shift(override, override["user"]) for override in document["overrides"]],
     )
     for rotation in document.get("rotations") or []:
         if rotation.get("endDate") and not schedule.note_end(datetime.fromisoformat(rotation["endDate"]), now):
@@ -86,7 +88,7 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         schedule.rotations.append(
             Rotation(
                 id=rotation["id"],
-                users=[_user_of(each) for each in rotation.get("participants") or []],
+                users=[_user_of(participant) for participant in rotation.get("participants") or []],
                 start=datetime.fromisoformat(rotation["startDate"]),
                 timezone=schedule.timezone,
                 turn=_TURN_SECONDS[rotation["type"]] * (rotation.get("length") or 1),
@@ -115,7 +117,7 @@ def _read_shift(period: Document, participant: Document) -> SourceShift:
         user=_user_of(participant),
         start=datetime.fromisoformat(period["startDate"]),
         stop=datetime.fromisoformat(period["endDate"]),
-        rotations=tuple(each["id"] for each in period.get("rotations") or []),
+        rotations=tuple(rotation["id"] for rotation in period.get("rotations") or []),
     )
 
 

@@ -73,8 +73,8 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         name=document["name"],
         timezone=document["time_zone"],
         team=_owner_of(document),
-        final_shifts=[_read_shift(each) for each in document["final_schedule"]["rendered_schedule_entries"]],
-        overrides=[_read_shift(each) for each in document["overrides"]],
+        final_shifts=[_read_shift(entry) for entry in document["final_schedule"]["rendered_schedule_entries"]],
+        overrides=[_read_shift(override) for override in document["overrides"]],
     )
     # PagerDuty lists the top layer first.
     for depth, layer in enumerate(document["schedule_layers"]):
@@ -88,11 +88,11 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         schedule.rotations.append(
             Rotation(
                 id=layer["id"],
-                users=[each["user"]["id"] for each in layer["users"]],
+                users=[user["user"]["id"] for user in layer["users"]],
                 start=datetime.fromisoformat(layer["rotation_virtual_start"]),
                 timezone=schedule.timezone,
                 turn=layer["rotation_turn_length_seconds"],
-                spans=[span for each in layer.get("restrictions") or [] for span in _read_spans(each)],
+                spans=[span for restriction in layer.get("restrictions") or [] for span in _read_spans(restriction)],
                 level=-depth,
             )
         )
@@ -102,12 +102,12 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
 def _read_shift_based_schedule(document: Document) -> SourceSchedule:
     shifts = [
         SourceShift(
-            user=each["member"]["user_id"],
-            start=datetime.fromisoformat(each["start_time"]),
-            stop=datetime.fromisoformat(each["end_time"]),
+            user=assignment["member"]["user_id"],
+            start=datetime.fromisoformat(assignment["start_time"]),
+            stop=datetime.fromisoformat(assignment["end_time"]),
         )
-        for each in document["final_schedule"]["computed_shift_assignments"]
-        if each["member"]["type"] != "empty_member"
+        for assignment in document["final_schedule"]["computed_shift_assignments"]
+        if assignment["member"]["type"] != "empty_member"
     ]
     return SourceSchedule(
         id=document["id"],

@@ -34,7 +34,7 @@ def convert_schedule(
     """
     until = now + CHECKED_PERIOD
     final_shifts = _clip(schedule.final_shifts, now, until)
-    overrides = [each for each in schedule.overrides if each.stop > now]
+    overrides = [override for override in schedule.overrides if override.stop > now]
     users = {each.user for each in final_shifts + overrides}
     users.update(user for rotation in schedule.rotations for user in rotation.users)
     unknown = ", ".join(sorted(users - contacts.keys()))
@@ -44,7 +44,7 @@ def convert_schedule(
         reason = f"it names participants that are not contacts ({unknown}), whose shifts are now gaps"
     elif not schedule.rotations:
         reason = reason or "it has no rotation that continues"
-    elif any(each.start >= until for each in schedule.rotations):
+    elif any(rotation.start >= until for rotation in schedule.rotations):
         reason = "a rotation begins too late to be checked"
     if not reason:
         try:
@@ -94,7 +94,7 @@ def _continue_copy(copy: Rota, schedule: SourceSchedule, until: datetime) -> lis
 
 
 def _clip(shifts: Iterable[SourceShift], since: datetime, until: datetime) -> list[SourceShift]:
-    clipped = (replace(each, start=max(each.start, since), stop=min(each.stop, until)) for each in shifts)
+    clipped = (replace(shift, start=max(shift.start, since), stop=min(shift.stop, until)) for shift in shifts)
     return [each for each in clipped if int(each.start.timestamp()) < int(each.stop.timestamp())]
 
 
@@ -122,11 +122,13 @@ def _repeating_rotas(schedule: SourceSchedule, contacts: Mapping[str, str], coun
             turns=turns if spans else None,
         )
         rota.check()
-        overrides = [each for each in schedule.overrides if not each.rotations or rotation.id in each.rotations]
+        overrides = [
+            override for override in schedule.overrides if not override.rotations or rotation.id in override.rotations
+        ]
         if len(schedule.rotations) > 1:
             # An override also applies outside a rota's hours, where it would add a person to another rotation's shift.
-            overrides = [part for each in overrides for part in _within_turns(each, rota)]
-        rotas.append(msgspec.structs.replace(rota, overrides=[_override(each, contacts) for each in overrides]))
+            overrides = [part for override in overrides for part in _within_turns(override, rota)]
+        rotas.append(msgspec.structs.replace(rota, overrides=[_override(override, contacts) for override in overrides]))
     return rotas
 
 
@@ -198,7 +200,7 @@ def _copied_rotas(shifts: list[Override], timezone: str) -> list[Rota]:
     """
     rotas = [Rota(id=_PLACEHOLDER_ID, timezone=timezone)]
     for shift in sorted(shifts, key=lambda each: each.start):
-        free = next((each for each in rotas if not each.overrides or each.overrides[-1].stop <= shift.start), None)
+        free = next((rota for rota in rotas if not rota.overrides or rota.overrides[-1].stop <= shift.start), None)
         if free is None:
             free = Rota(id=_PLACEHOLDER_ID, timezone=timezone)
             rotas.append(free)

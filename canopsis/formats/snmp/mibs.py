@@ -98,23 +98,25 @@ def convert_mibs(files: Mapping[str, str]) -> Conversion:
     problems: list[str] = []
     definitions = [each for file, text in files.items() for each in _scan(file, text, problems)]
     by_name: _DefinitionIndex = defaultdict(dict)
-    for each in definitions:
-        by_name[each.name].setdefault(each.module.name, each)
+    for definition in definitions:
+        by_name[definition.name].setdefault(definition.module.name, definition)
 
     names: dict[str, _Definition] = {}
     branches: set[str] = set()
     unresolved: dict[str, list[str]] = defaultdict(list)
-    for each in definitions:
+    for definition in definitions:
         try:
-            oid = _resolve(each, by_name)
+            oid = _resolve(definition, by_name)
         except _UnresolvedError as error:
-            unresolved[f"{each.module.file}: {error}"].append(each.name)
+            unresolved[f"{definition.module.file}: {error}"].append(definition.name)
             continue
-        if each.macro == "OBJECT-TYPE":
+        if definition.macro == "OBJECT-TYPE":
             branches.add(oid.rpartition(".")[0])
-        is_in_traps = each.macro in ("OBJECT-TYPE", "NOTIFICATION-TYPE", "TRAP-TYPE")
-        if is_in_traps and names.setdefault(oid, each).name != each.name:
-            problems.append(f"{each.module.file}: {each.name} is left out, because {oid} is already {names[oid].name}")
+        is_in_traps = definition.macro in ("OBJECT-TYPE", "NOTIFICATION-TYPE", "TRAP-TYPE")
+        if is_in_traps and names.setdefault(oid, definition).name != definition.name:
+            problems.append(
+                f"{definition.module.file}: {definition.name} is left out, because {oid} is already {names[oid].name}"
+            )
     problems += [f"{why} (names left out: {len(found)}, such as {found[0]})" for why, found in unresolved.items()]
 
     # A variable gets the name of its longest known prefix, so a table or a row would misname its unknown columns.

@@ -146,11 +146,13 @@ def _may_overlap(definitions: list[_Converted]) -> bool:
     """Return False if no trap can match two of these definitions, because each needs another value of one variable."""
     if len(definitions) == 1:
         return False
-    if any(len(each.conditions) != 1 or "$eq" not in each.conditions[0].operators for each in definitions):
+    if any(
+        len(definition.conditions) != 1 or "$eq" not in definition.conditions[0].operators for definition in definitions
+    ):
         return True
-    conditions = [each.conditions[0] for each in definitions]
-    is_one_variable = len({each.field for each in conditions}) == 1
-    return not is_one_variable or len({each.operators["$eq"] for each in conditions}) < len(conditions)
+    conditions = [definition.conditions[0] for definition in definitions]
+    is_one_variable = len({condition.field for condition in conditions}) == 1
+    return not is_one_variable or len({condition.operators["$eq"] for condition in conditions}) < len(conditions)
 
 
 def _describe_overlap(ordered: list[_Converted]) -> str:
@@ -229,7 +231,7 @@ def _build_mapper(
         host = _template(event, for_zabbix[1]) if for_zabbix else "$.host"
         fields = {"component": host, "resource": _literal(event.name), "output": output}
         fields |= {"state": state, **expiry} if state else {"event_type": "log"}
-    event.problems += [f"{shorten(f'{key} {each}')} is ignored" for key, lines in event.lines.items() for each in lines]
+    event.problems += [f"{shorten(f'{key} {line}')} is ignored" for key, lines in event.lines.items() for line in lines]
     mapper["fields"] = fields
     expected = {name: fields[name] for name in ("state", "event_type") if name in fields}
     return mapper | {
@@ -288,8 +290,8 @@ def _find_example(mapper: Mapping[str, Any], trap: Mapping[str, Any], conditions
     """
     matches = patterns.compile(mapper["pattern"])
     candidates: dict[str, list[Any]] = defaultdict(list)
-    for each in conditions:
-        candidates[each.field.rpartition(".")[2]] += each.examples
+    for condition in conditions:
+        candidates[condition.field.rpartition(".")[2]] += condition.examples
     count = max(map(int, re.findall(r"(?:texts|numbers)(?:\.|\[')(\d\d?)", str(mapper))), default=1)
     # The two extra values satisfy negated conditions.
     choices = [[*examples, _EXAMPLE_ADDRESS, "other"] for examples in candidates.values()]

@@ -28,7 +28,7 @@ class Condition(NamedTuple):
         """Whether the regex may expect a MIB's label, such as "down", where Canopsis sees only the number."""
         regex = self.operators.get("$not", self.operators).get("$regex", "")
         words = (each for each in regex.split("|") if " " not in each and r"\s" not in each)
-        return self.field.startswith("texts.") and any(re.search(r"(?<!\\)[A-Za-z]", each) for each in words)
+        return self.field.startswith("texts.") and any(re.search(r"(?<!\\)[A-Za-z]", word) for word in words)
 
 
 def read_match(text: str) -> Condition:

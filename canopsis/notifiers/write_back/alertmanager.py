@@ -49,10 +49,10 @@ class Alertmanager:
         alerts = problem.alert["alerts"]
         # Alertmanager reports no recovery of a silenced alert. Silence only those that Prometheus also posts to
         # Canopsis directly, which are the ones with an end time.
-        if not alerts or not all(each.get("ends") and each.get("labels") for each in alerts):
+        if not alerts or not all(alert.get("ends") and alert.get("labels") for alert in alerts):
             raise DeliveryError(_NO_RECOVERY, again=False)
-        acknowledged = [labels_by_name(each["labels"]) for each in alerts]
-        silenced = [{x["name"]: x["value"] for x in each["matchers"]} for each in self._silences(problem.marker)]
+        acknowledged = [labels_by_name(alert["labels"]) for alert in alerts]
+        silenced = [{x["name"]: x["value"] for x in silence["matchers"]} for silence in self._silences(problem.marker)]
         firing = [
             each["labels"]
             for each in self._list("alerts")
@@ -65,7 +65,7 @@ class Alertmanager:
         return f"made the silence {', '.join(self._silence(labels, problem) for labels in missing)}"
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
-        ids = [each["id"] for each in self._silences(problem.marker)]
+        ids = [silence["id"] for silence in self._silences(problem.marker)]
         for each in ids:
             self._request("DELETE", f"silence/{each}").accepted()
         return f"ended the silence {', '.join(ids)}" if ids else tool.NOTHING_TO_REMOVE

@@ -52,7 +52,7 @@ class Icinga:
                 f"Icinga has no {kind} {name}, or the user may not see it; check the name and the user's permissions",
                 again=False,
             )
-        state, acknowledgement, last_ok = (_attributes_in(response)[0][each] for each in attributes)
+        state, acknowledgement, last_ok = (_attributes_in(response)[0][attribute] for attribute in attributes)
         if not state or last_ok > problem.acknowledged_at:
             return tool.PROBLEM_ENDED
         if acknowledgement:
@@ -74,7 +74,7 @@ class Icinga:
 
     def set_downtime(self, downtime: RemoteDowntime) -> Receipt:
         marker, comment = tool.downtime_marker(downtime), tool.downtime_comment(downtime)
-        wanted = {"!".join(filter(None, names_in(each)[1:])) for each in downtime.entities}
+        wanted = {"!".join(filter(None, names_in(entity)[1:])) for entity in downtime.entities}
         present, outdated = set(), []
         attributes = ["__name", "host_name", "service_name", "end_time", "comment"]
         for each in self._list("downtime", attributes):

@@ -149,7 +149,7 @@ class Nagios:
             return set()
         services = self._status("", query="servicelist")["servicelist"]
         hosts = self._status("", query="hostlist")["hostlist"].keys() & set(downtime.hosts)
-        named = (names_in(each)[1:] for each in downtime.entities)
+        named = (names_in(entity)[1:] for entity in downtime.entities)
         single = {(host, name) for host, name in named if name and host not in hosts and name in services.get(host, ())}
         return single | {(host, "") for host in hosts}
 

@@ -32,7 +32,7 @@ def read(folder: Path, name: str, exclude: Path) -> Iterator[tuple[str, bytes]]:
     for parent, folders, files in os.walk(folder, onerror=_raise_unreadable, followlinks=True):
         here = Path(parent)
         folders[:] = sorted(each for each in folders if _is_wanted(here / each, exclude))
-        for path in (here / each for each in sorted(files) if not each.startswith(".")):
+        for path in (here / file for file in sorted(files) if not file.startswith(".")):
             try:
                 if path.is_file():
                     yield f"{name}/{path.relative_to(folder)}", path.read_bytes()

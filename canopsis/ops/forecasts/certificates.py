@@ -26,7 +26,7 @@ def limits(prefix: Prefix, now: float) -> Iterator[Limit]:
     yield Limit("certificate", prefix.shown(own), min(_seconds_left(each, now) for each in chain))
     # Ignore unrelated CAs in the bundle, which may have expired. If two share a subject, the later expiry counts.
     if signers := [each for each in _read(trusted) if each.subject == chain[-1].issuer]:
-        yield Limit("certificate", prefix.shown(trusted), max(_seconds_left(each, now) for each in signers))
+        yield Limit("certificate", prefix.shown(trusted), max(_seconds_left(signer, now) for signer in signers))
 
 
 def _refers_to(file: Path, path: Path) -> bool:

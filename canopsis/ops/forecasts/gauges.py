@@ -48,4 +48,4 @@ def _memory() -> Iterator[Gauge]:
 
 def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:
     if queues := status.get("queues"):
-        yield Gauge("queue", "", MAX_QUEUED_MESSAGES - sum(each["messages"] or 0 for each in queues))
+        yield Gauge("queue", "", MAX_QUEUED_MESSAGES - sum(queue["messages"] or 0 for queue in queues))

@@ -55,7 +55,7 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
     """
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
-    found = [forecast.build_forecast(host, each) for each in limits]
+    found = [forecast.build_forecast(host, limit) for limit in limits]
     if events := [_event(each, host, now) for each in found if each.state != "ok" or each.subject in raised]:
         api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
     return [each.subject for each in found if each.state != "ok"]

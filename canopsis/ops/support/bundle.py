@@ -75,11 +75,11 @@ def pack_bundle(bundle: Bundle, folder: str, now: float) -> bytes:
 
 
 def _host(prefix: Prefix) -> dict[str, object]:
-    links = (each for each in sorted(prefix.path.glob("opt/*/current")) if each.is_symlink())
+    links = (path for path in sorted(prefix.path.glob("opt/*/current")) if path.is_symlink())
     return {
         "system": platform.platform(),
         "release": secrets.read(Path("/etc/os-release")).splitlines()[:1],
-        "packages": {each.parent.name: each.readlink().name for each in links},
+        "packages": {link.parent.name: link.readlink().name for link in links},
         "processors": os.cpu_count(),
         "load": os.getloadavg(),
         "memory": [" ".join(line.split()) for line in secrets.read(gauges.MEMINFO).splitlines()[:3]],

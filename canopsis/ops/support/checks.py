@@ -25,13 +25,13 @@ from canopsis.transport.connection import connect
 def check_configuration(prefix: Prefix) -> Iterator[Problem]:
     """Yield the errors from ``canopsis config check``, and an error if a supervisord program file is unreadable."""
     rewrite = "correct it, or have the files written again: ./build-install.sh, or canopsis-deploy site"
-    for each in check.problems(prefix):
-        what, _, command = each.text.partition("; do: ")
-        where = str(each).removesuffix(f": {each.text}")
+    for problem in check.problems(prefix):
+        what, _, command = problem.text.partition("; do: ")
+        where = str(problem).removesuffix(f": {problem.text}")
         if command:
             yield Problem("warning", where, what, f"do: {command}")
         else:
-            yield Problem("degraded", where, what, "" if each.file == check.CUSTOM_PACKAGES else rewrite)
+            yield Problem("degraded", where, what, "" if problem.file == check.CUSTOM_PACKAGES else rewrite)
     try:
         programs.read_all(prefix)
     except SiteError as error:
@@ -50,15 +50,17 @@ def check_supervisord(prefix: Prefix) -> list[Problem]:
 
 def _unresponsive_programs(prefix: Prefix) -> Iterator[Problem]:
     known = programs.read_all(prefix)
-    for each in Supervisor(prefix.socket).programs():
-        probe = probe_of(prefix, known[each.name]) if each.state == RUNNING and each.name in known else None
+    for program in Supervisor(prefix.socket).programs():
+        probe = probe_of(prefix, known[program.name]) if program.state == RUNNING and program.name in known else None
         if probe is None or not (why := probe()):
             continue
-        if each.now - each.start < START_TIMEOUT:
-            yield Problem("starting", each.name, f"does not answer yet: {why}")
+        if program.now - program.start < START_TIMEOUT:
+            yield Problem("starting", program.name, f"does not answer yet: {why}")
         else:
-            todo = f"unless its log says that it still starts; do: service {programs.services([each.name])[0]} restart"
-            yield Problem("degraded", each.name, f"runs but does not answer: {why}", todo)
+            todo = (
+                f"unless its log says that it still starts; do: service {programs.services([program.name])[0]} restart"
+            )
+            yield Problem("degraded", program.name, f"runs but does not answer: {why}", todo)
 
 
 @dataclass(slots=True)
@@ -128,7 +130,7 @@ def _broker(prefix: Prefix, service: str) -> None:
 def check_forecasts(prefix: Prefix, now: float) -> Iterator[Problem]:
     """Warn if this host has stopped recording the capacity measurements that forecasts need."""
     with suppress(OSError):
-        keepers = " ".join(str(each.pid) for each in daemon.keepers(prefix))
+        keepers = " ".join(str(keeper.pid) for keeper in daemon.keepers(prefix))
         if keepers and now - max(prefix.pid_file.stat().st_mtime, history.load(prefix).at) > VALID_SECONDS:
             todo = f"see var/log/keeper.log; do: kill {keepers} && hypcontrol start && canopsis forecast --record"
             yield Problem("warning", "forecasts", "this host has not measured itself for over an hour", todo)

@@ -46,7 +46,7 @@ class Finding:
             "what": self.problem.what,
             "command": command,
             "advice": advice.rstrip("; "),
-            "effects": [f"{each.where}: {each.what}" for each in self.effects],
+            "effects": [f"{effect.where}: {effect.what}" for effect in self.effects],
         }
 
 
@@ -64,20 +64,20 @@ def order_by_cause(
     causes are a service that is down, a server that denies a login, and an unfinished restore, which leaves the engines
     and the web server stopped.
     """
-    broken = [(each, _services_down(each, states)) for each in others if _COMMAND_MARKER in each.todo]
+    broken = [(other, _services_down(other, states)) for other in others if _COMMAND_MARKER in other.todo]
     causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]
     causes += [(Finding(each), [each.where]) for each in servers.denied]
     for each, down in broken:
         if set(down).difference(*(known for _, known in causes)):
             causes.append((Finding(each), down))
     findings = [finding for finding, _ in causes]
-    for each in others:
-        if not any(each is finding.problem for finding in findings):
-            cause = next((finding for finding, down in causes if _is_symptom(each, down, host)), None)
+    for other in others:
+        if not any(other is finding.problem for finding in findings):
+            cause = next((finding for finding, down in causes if _is_symptom(other, down, host)), None)
             if cause is None:
-                findings.append(Finding(each))
+                findings.append(Finding(other))
             else:
-                cause.effects.append(each)
+                cause.effects.append(other)
     findings += [Finding(each) for each in first if not each.is_fault]
     findings.sort(key=lambda each: SEVERITIES.index(each.severity))
     return [*(Finding(each) for each in first if each.is_fault), *findings]
@@ -85,8 +85,8 @@ def order_by_cause(
 
 def _services_down(problem: Problem, states: Sequence[ProgramState]) -> list[str]:
     if problem.where in ("this host", "supervisord"):
-        return programs.services(each.program for each in states if not each.ok and each.state != "STARTING")
-    return programs.services(each.program for each in states if each.program == problem.where)
+        return programs.services(state.program for state in states if not state.ok and state.state != "STARTING")
+    return programs.services(state.program for state in states if state.program == problem.where)
 
 
 def _is_symptom(problem: Problem, down: Collection[str], host: str) -> bool:

@@ -33,7 +33,7 @@ class Mask:
 
     def __init__(self, secrets: Iterable[str]) -> None:
         self._known = {
-            form for each in secrets for part in parts_of(each) if len(part) > 1 for form in _encodings(part)
+            form for secret in secrets for part in parts_of(secret) if len(part) > 1 for form in _encodings(part)
         }
 
     def text(self, text: str) -> str:

@@ -80,7 +80,7 @@ class Move:
 
         The engines' users are deleted last, once the engines have drained the old queues, so that events stay in order.
         """
-        users = [each["name"] for each in rabbitmqctl.export_definitions(self.prefix)["users"]]
+        users = [user["name"] for user in rabbitmqctl.export_definitions(self.prefix)["users"]]
         engines = [name for name in users if name.startswith(_ENGINE_USER_PREFIX)]
         for name in sorted(set(users) - set(engines), reverse=True):
             rabbitmqctl.delete_user(self.prefix, name)
@@ -143,7 +143,7 @@ class Move:
 
     def _queued_count(self) -> int:
         queues = rabbitmqctl.list_queues(self.prefix, long_timeout=True)
-        return sum(each["messages"] or 0 for each in queues if each["name"].startswith(_ENGINE_QUEUE_PREFIX))
+        return sum(queue["messages"] or 0 for queue in queues if queue["name"].startswith(_ENGINE_QUEUE_PREFIX))
 
     def _create_topology(self, wanted: Definitions) -> None:
         """Create all definitions except users. Engine queues are declared with arguments that suit the new brokers."""
@@ -161,7 +161,7 @@ class Move:
         login = {
             # The impersonator tag allows republishing messages whose user-id names another user.
             "users": [{"name": _MIGRATION_USER, "password": password, "tags": "impersonator"}],
-            "permissions": [everything | {"vhost": each["name"]} for each in definitions["vhosts"]],
+            "permissions": [everything | {"vhost": vhost["name"]} for vhost in definitions["vhosts"]],
         }
         rabbitmqctl.import_definitions(self.prefix, login)
         try:
@@ -187,11 +187,11 @@ def without_mirroring(definitions: Definitions) -> list[Definitions]:
 def chain_of(definitions: Definitions, vhost: str) -> topology.Topology:
     """Extract the engines' queues and their bindings from exported RabbitMQ definitions."""
     bound = {
-        each["destination"]: (each["source"], each["routing_key"])
-        for each in definitions["bindings"]
-        if each["vhost"] == vhost and each["destination_type"] == "queue"
+        binding["destination"]: (binding["source"], binding["routing_key"])
+        for binding in definitions["bindings"]
+        if binding["vhost"] == vhost and binding["destination_type"] == "queue"
     }
-    names = (each["name"] for each in definitions["queues"] if each["vhost"] == vhost)
+    names = (queue["name"] for queue in definitions["queues"] if queue["vhost"] == vhost)
     return topology.Topology(
         tuple(
             topology.Queue(name, bool(re.search(r"\.\d+$", name)), bound.get(name))

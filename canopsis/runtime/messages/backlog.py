@@ -36,4 +36,4 @@ class BacklogEstimate:
 
 
 def size_of(deliveries: Sequence[Delivery]) -> int:
-    return sum(len(each.body) for each in deliveries)
+    return sum(len(delivery.body) for delivery in deliveries)

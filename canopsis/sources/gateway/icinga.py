@@ -72,7 +72,7 @@ class IcingaTracker:
     def compare_checkables(self, objects: Sequence[Json], comments: Iterable[Json]) -> Iterator[Event]:
         latest_comments = {
             _checkable(each["host_name"], each["service_name"]): each
-            for each in sorted((each["attrs"] for each in comments), key=lambda each: each["entry_time"])
+            for each in sorted((comment["attrs"] for comment in comments), key=lambda each: each["entry_time"])
             if each["entry_type"] == _ACKNOWLEDGEMENT_COMMENT
         }
         for each in objects:
@@ -209,10 +209,10 @@ def _metrics(values: Sequence[str | Json]) -> dict[str, object]:
     """Return the metric fields of an event. Plugins report values as text, and built-in checks as objects."""
     fields = ("value", "unit", "warn", "crit", "min", "max")
     return {
-        "perf_data": " ".join(each for each in values if isinstance(each, str)),
+        "perf_data": " ".join(value for value in values if isinstance(value, str)),
         "perf_data_array": [
-            {"metric": each["label"]} | {name: each.get(name) for name in fields}
-            for each in values
-            if not isinstance(each, str)
+            {"metric": value["label"]} | {name: value.get(name) for name in fields}
+            for value in values
+            if not isinstance(value, str)
         ],
     }

@@ -121,7 +121,7 @@ def _sender(mail: Mail, envelope_from: str) -> str:
         decode_text(envelope_from.encode("utf-8", "surrogateescape")),
         _raw_header(mail, "Return-Path"),
     )
-    return next(filter(None, (_find_address(_without_names(each)) for each in candidates)), "")
+    return next(filter(None, (_find_address(_without_names(candidate)) for candidate in candidates)), "")
 
 
 def _recipients(mail: Mail) -> list[str]:
@@ -138,8 +138,8 @@ def _find_address(text: str) -> str:
     Python's parser returns nothing or a part of the name if the name has punctuation and no quotes.
     """
     candidates = [*reversed(_IN_BRACKETS.findall(text)), text]
-    addresses = (found[0] for each in candidates if (found := _ADDRESS.search(each)))
-    local_names = (found[0] for each in candidates if (found := _LOCAL_NAME.fullmatch(each.strip())))
+    addresses = (found[0] for candidate in candidates if (found := _ADDRESS.search(candidate)))
+    local_names = (found[0] for candidate in candidates if (found := _LOCAL_NAME.fullmatch(candidate.strip())))
     return (next(addresses, "") or next(local_names, "")).lower()
 
 

@@ -45,23 +45,23 @@ def with_names(trap: Message, names: Mapping[str, str]) -> Message:
 
     ``names`` maps OIDs to names. ``index`` is the first instance suffix among the variables: the 7 of ifDescr.7.
     """
-    varbinds = [each for each in trap.get("varbinds") or () if isinstance(each, dict)]
+    varbinds = [varbind for varbind in trap.get("varbinds") or () if isinstance(varbind, dict)]
     variables: dict[str, Any] = {}
     indexes = []
-    for each in varbinds:
-        oid = str(each.get("oid"))
+    for varbind in varbinds:
+        oid = str(varbind.get("oid"))
         known = oid
         for _ in range(_MAX_INDEX_PARTS):
             if known in names or not known:
                 break
             known = known.rpartition(".")[0]
         if known in names:
-            variables.setdefault(names[known], each.get("value"))
+            variables.setdefault(names[known], varbind.get("value"))
             indexes.append(oid[len(known) + 1 :])
     trap_oid = str(trap.get("oid"))
     return trap | {
         "name": names.get(trap_oid) or names.get(other_form(trap_oid), ""),
-        "values": [each.get("value") for each in varbinds],
+        "values": [varbind.get("value") for varbind in varbinds],
         "vars": variables,
         "index": next(filter(None, indexes), ""),
     }

@@ -79,7 +79,7 @@ class Decoder:
     """Decodes SNMP packets. It accepts only the configured communities (v1, v2c) and users (v3)."""
 
     def __init__(self, communities: Collection[str], users: Mapping[str, usm.User], engine: Engine) -> None:
-        self._communities = {each.encode() for each in communities}
+        self._communities = {community.encode() for community in communities}
         self._users = {name.encode(): user for name, user in users.items()}
         self._engine = engine
 
@@ -183,12 +183,12 @@ def _read_pdu(fields: Reader, sender: str) -> tuple[Message, bytes]:
     request_id, _error, _error_index = pdu.integer(), pdu.integer(), pdu.integer()
     encoded = pdu.value(SEQUENCE)[1]
     varbinds = _read_varbinds(Reader(encoded))
-    by_oid = {each["oid"]: each["value"] for each in varbinds}
+    by_oid = {varbind["oid"]: varbind["value"] for varbind in varbinds}
     message: Message = {
         "oid": str(by_oid.get(_TRAP_OID) or ""),
         "uptime": by_oid.get(_UPTIME),
         "host": _agent(by_oid.get(_TRAP_ADDRESS)),
-        "varbinds": [each for each in varbinds if each["oid"] not in (_UPTIME, _TRAP_OID)],
+        "varbinds": [varbind for varbind in varbinds if varbind["oid"] not in (_UPTIME, _TRAP_OID)],
     }
     if kind == _TRAP:
         return message, b""

@@ -48,7 +48,7 @@ def interface_of(trap: Message) -> Message:
     """Extract the network interface and its status from a ``linkDown`` or ``linkUp`` trap."""
     variables = trap["vars"]
     # Cisco's default trap has no ifAdminStatus, but a reason.
-    has_admin_reason = any(str(each).lower() == "administratively down" for each in trap["values"])
+    has_admin_reason = any(str(value).lower() == "administratively down" for value in trap["values"])
     is_shut_down = variables.get("ifAdminStatus") == _ADMIN_DOWN or has_admin_reason
     fields = {"status": "up" if trap["name"] == "linkUp" else "shut down" if is_shut_down else "down"}
 
@@ -56,7 +56,7 @@ def interface_of(trap: Message) -> Message:
     if interface := str(variables.get("ifIndex", index or variables.get("ifName") or variables.get("ifDescr") or "")):
         return fields | {"interface": interface}
 
-    of_vendor = [each for each in trap.get("varbinds") or () if str(each.get("oid")).startswith(_ENTERPRISES)]
+    of_vendor = [varbind for varbind in trap.get("varbinds") or () if str(varbind.get("oid")).startswith(_ENTERPRISES)]
     if cells := [each["oid"] for each in of_vendor if not each["oid"].endswith(".0")]:
         # The index may have several parts, as in slot.port. The fingerprint keeps those ports apart.
         return fields | {"interface": cells[0].rpartition(".")[2], "fingerprint": cells[0]}

@@ -76,7 +76,10 @@ def _team_of(alert: OpsgenieAlert) -> object:
 
 
 def check_of(alert: OpsgenieAlert) -> Raw:
-    responders = [each.get("name") or each.get("username") or each.get("id") for each in alert.responders or ()]
+    responders = [
+        responder.get("name") or responder.get("username") or responder.get("id")
+        for responder in alert.responders or ()
+    ]
     return {
         "component": name_from(alert.entity, _zabbix_host(alert), alert.source, "opsgenie"),
         "resource": name_from(alert.message),
@@ -86,7 +89,7 @@ def check_of(alert: OpsgenieAlert) -> Raw:
         "alert_url": alert.source if is_web_url(alert.source) else None,
         "output": alert.message,
         "long_output": alert.description,
-        "tags": tags_from(*(f"responder:{each}" for each in responders if each), *alert.tags or ()),
+        "tags": tags_from(*(f"responder:{responder}" for responder in responders if responder), *alert.tags or ()),
         "extra": {"alias": alert.alias, "priority": alert.priority or "P3", "details": alert.details or {}},
     }
 

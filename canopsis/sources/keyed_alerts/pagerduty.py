@@ -99,5 +99,5 @@ def time_of(change: PagerDutyChange, now: float) -> float:
 
 def link_of(change: PagerDutyChange) -> str:
     """Return the first web link of an event, or an empty text."""
-    urls = (each.get("href", "") for each in change.links or () if isinstance(each, dict))
+    urls = (link.get("href", "") for link in change.links or () if isinstance(link, dict))
     return next(filter(is_web_url, urls), "")

@@ -73,10 +73,10 @@ def events_in(body: bytes) -> Iterator[ZabbixEvent | InputError]:
 
 def check_of(problem: ZabbixEvent) -> Raw:
     severity = SEVERITIES[problem.severity] if problem.severity in range(len(SEVERITIES)) else str(problem.severity)
-    tags = (f"{each.tag}:{each.value}" if each.value else each.tag for each in problem.tags)
-    hosts = [each.host for each in problem.hosts]
+    tags = (f"{tag.tag}:{tag.value}" if tag.value else tag.tag for tag in problem.tags)
+    hosts = [host.host for host in problem.hosts]
     # Business services that were imported from Zabbix find their members by this. The webhook's mapper writes it too.
-    infos = {"zabbix_tags": ", ".join(f"{each.tag}:{each.value}" for each in problem.tags)}
+    infos = {"zabbix_tags": ", ".join(f"{tag.tag}:{tag.value}" for tag in problem.tags)}
     return {
         "component": name_from(*hosts, "zabbix"),
         "resource": name_from(problem.name),
@@ -85,6 +85,6 @@ def check_of(problem: ZabbixEvent) -> Raw:
         "alert_priority": _PRIORITIES.get(severity),
         "alert_team": next((tag.value for tag in problem.tags if tag.tag.lower() == "team"), None),
         "output": problem.name,
-        "tags": tags_from(f"severity:{severity}", *(f"group:{each}" for each in problem.groups), *tags),
+        "tags": tags_from(f"severity:{severity}", *(f"group:{group}" for group in problem.groups), *tags),
         "extra": {"eventid": str(problem.eventid), "clock": str(problem.clock), "hosts": hosts, "infos": infos},
     }

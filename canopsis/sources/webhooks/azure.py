@@ -96,8 +96,8 @@ def _resource(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | Non
 
 
 def _dimensions(context: Mapping[str, Any]) -> Iterator[str]:
-    for each in _conditions(context):
-        for dimension in _list(each.get("dimensions")):
+    for condition in _conditions(context):
+        for dimension in _list(condition.get("dimensions")):
             match dimension:
                 case {"name": str(name), "value": str(value)} if value and name.lower() not in _OF_TARGET:
                     yield value
@@ -126,8 +126,8 @@ def _conditions(context: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 
 
 def _values(context: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
-    for each in _conditions(context):
-        match each:
+    for condition in _conditions(context):
+        match condition:
             case {"metricName": str(name), "metricValue": int() | float() as value}:
                 yield {"metric": name, "value": value}
 

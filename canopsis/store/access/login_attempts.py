@@ -42,7 +42,7 @@ def find(db: Store, keys: Sequence[str]) -> dict[str, ThrottleState]:
     shown: Document = {"count": 1, "left": {"$subtract": ["$until", "$$NOW"]}}
     alive: Document = {"_id": {"$in": list(keys)}, "$expr": {"$gt": ["$expires", "$$NOW"]}}
     with store_errors("reading login attempts"):
-        return {each["_id"]: _to_state(each) for each in db[COLLECTION].find(alive, shown)}
+        return {document["_id"]: _to_state(document) for document in db[COLLECTION].find(alive, shown)}
 
 
 def count_failure(db: Store, key: str, rule: BackoffPolicy) -> bool:

@@ -106,7 +106,7 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
         return msgspec.structs.replace(self, authkeys=[*self.without_key(key.id).authkeys, key])
 
     def without_key(self, key_id: str) -> User:
-        return msgspec.structs.replace(self, authkeys=[each for each in self.authkeys if each.id != key_id])
+        return msgspec.structs.replace(self, authkeys=[authkey for authkey in self.authkeys if authkey.id != key_id])
 
 
 prepare(User)

@@ -123,7 +123,7 @@ def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]
         return frozenset()
     wanted = restrict_to_scope(ALARM_LIST, {"$and": [LEADING, condition(query)]}, within)
     with store_errors("reading alarms"):
-        return frozenset(each["_id"] for each in db[COLLECTION].find(wanted, ["_id"], batch_size=BATCH_SIZE))
+        return frozenset(document["_id"] for document in db[COLLECTION].find(wanted, ["_id"], batch_size=BATCH_SIZE))
 
 
 def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> int:

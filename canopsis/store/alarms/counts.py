@@ -96,7 +96,7 @@ def _group_stages(query: GroupQuery) -> list[Document]:
     is_unhandled = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
     # When grouped alarms are hidden, their cause takes the worst state among them.
     states = ("$state", "$followers.state") if query.fold else ("$state",)
-    badness = {"$max": {"$max": [{"$indexOfArray": [_BY_SEVERITY, each]} for each in states]}}
+    badness = {"$max": {"$max": [{"$indexOfArray": [_BY_SEVERITY, state]} for state in states]}}
     first = {"_id": value_of(query.by), "count": {"$sum": 1}, "unhandled": {"$sum": is_unhandled}, "badness": badness}
     # Compare as strings, because a search does not distinguish the number 3 from "3" either.
     texts = {"$setUnion": [{"$map": {"input": as_list("$_id"), "in": {"$toString": "$$this"}}}]}

@@ -120,7 +120,7 @@ def find_for_windows(
         choices.append({"alerts.maintenance.window": under_window})
     # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
     wanted: Document = (
-        {"$or": [{"$and": [{"open": True}, each]} for each in choices]} if all(choices) else {"open": True}
+        {"$or": [{"$and": [{"open": True}, choice]} for choice in choices]} if all(choices) else {"open": True}
     )
     shown = {*subject.NAMES, *SUBJECT_FIELDS, *(name for name in fields if name in Alarm.__struct_fields__)}
     with store_errors("reading alarms"):
@@ -133,7 +133,11 @@ def open_with_fields(db: Store, alarm_ids: Collection[str] | None, fields: Colle
     # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
     wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}
     with store_errors("reading alarms"):
-        return [each for each in db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE) if each["open"]]
+        return [
+            document
+            for document in db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE)
+            if document["open"]
+        ]
 
 
 def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:

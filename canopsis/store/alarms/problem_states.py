@@ -16,7 +16,7 @@ from canopsis.store.notifications.rule_targets import read_rule_targets
 
 _BATCH_SIZE = 2000
 
-_FIELDS = [*(each.encode_name for each in msgspec.structs.fields(Alarm) if each.required), *ALARM_FIELDS]
+_FIELDS = [*(field.encode_name for field in msgspec.structs.fields(Alarm) if field.required), *ALARM_FIELDS]
 
 
 def find_ids_by_state(db: Store, collection: str, wanted: Condition) -> dict[str, list[str]]:

@@ -96,7 +96,7 @@ def listing(db: Store, query: ProblemQuery) -> Page:
         rows = found["page"][: paging.limit]
         wanted = restrict_to_scope(_LIST, {"_id": {"$in": [row["_id"] for row in rows]}}, paging.within)
         fields = ["component", "resource", "business_service", "output", "team", *alarms.HANDLED_BY]
-        causes = {each["_id"]: each for each in db[alarms.COLLECTION].find(wanted, fields)}
+        causes = {document["_id"]: document for document in db[alarms.COLLECTION].find(wanted, fields)}
 
     counts = dict.fromkeys(STATES[1:], 0) | {
         STATES[WEIGHTS.index(row["_id"])]: row["causes"] for row in found["totals"]

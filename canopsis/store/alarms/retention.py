@@ -50,7 +50,7 @@ def find_expired(db: Store, before: float, *, after: pages.Place | None, limit: 
         cause_ids = list({_cause_id(each) for each in found})
         causes = rows.find({"_id": {"$in": cause_ids}}, ["open", "cause.alarm_id"])
         # An incident's figures count the alarms grouped under it, so these stay until its own figures are final.
-        needed_by = {each["_id"] for each in causes if each["open"] or not _cause_id(each)}
+        needed_by = {cause["_id"] for cause in causes if cause["open"] or not _cause_id(cause)}
     last = [found[-1]["resolved"], found[-1]["_id"]] if len(found) == limit else None
     return ExpiredAlarms([each for each in found if _cause_id(each) not in needed_by], last)
 
@@ -70,14 +70,14 @@ def orphaned_steps(db: Store, before: float, *, after: str, limit: int) -> tuple
             db[alarm_steps.COLLECTION].find(wanted, ["alarm_id", "segments.alarm_id"], sort=[("_id", 1)], limit=limit)
         )
         owners = {each["_id"]: [segment["alarm_id"] for segment in each.get("segments", [each])] for each in found}
-        every_owner = list({alarm_id for each in owners.values() for alarm_id in each})
+        every_owner = list({alarm_id for owner in owners.values() for alarm_id in owner})
         stored = set(db[alarms.COLLECTION].distinct("_id", {"_id": {"$in": every_owner}}))
     writes = [write for name, each in owners.items() if (write := _erasure(name, each, stored))]
     return writes, found[-1]["_id"] if len(found) == limit else None
 
 
 def _erasure(document_id: str, owners: list[str], stored: Collection[str]) -> Operation | None:
-    if not any(each in stored for each in owners):
+    if not any(owner in stored for owner in owners):
         return Delete(document_id)
     orphans = [place for place, each in enumerate(owners) if each and each not in stored]
     emptied = {f"segments.{place}": alarm_steps.EMPTY_SEGMENT for place in orphans}
@@ -87,4 +87,6 @@ def _erasure(document_id: str, owners: list[str], stored: Collection[str]) -> Op
 def unneeded_window_versions(db: Store, before: float, limit: int) -> list[Operation]:
     """Return the deletes for old versions of maintenance windows that ended before a time. Raises StoreError."""
     with store_errors("reading past maintenance windows"):
-        return [Delete(each["_id"]) for each in db[rules.PAST].find({"ends": {"$lt": before}}, ["_id"], limit=limit)]
+        return [
+            Delete(document["_id"]) for document in db[rules.PAST].find({"ends": {"$lt": before}}, ["_id"], limit=limit)
+        ]

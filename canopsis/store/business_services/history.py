@@ -121,8 +121,8 @@ def corrections(db: Store, service_ids: Collection[str] | None, span: Period) ->
     wanted = _of(service_ids) | {"start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
     found: dict[str, list[Correction]] = {}
     with store_errors(_READING):
-        for each in db[CORRECTIONS].find(wanted, sort=[("created", ASCENDING), ("_id", ASCENDING)]):
-            found.setdefault(each["service"], []).append(msgspec.convert(each, Correction))
+        for document in db[CORRECTIONS].find(wanted, sort=[("created", ASCENDING), ("_id", ASCENDING)]):
+            found.setdefault(document["service"], []).append(msgspec.convert(document, Correction))
     return found
 
 
@@ -136,8 +136,8 @@ def transitions_within(db: Store, service_ids: Collection[str], span: Period) ->
     wanted = _of(service_ids) | {"start": {"$gte": span.start, "$lt": span.stop}}
     found: dict[str, list[Transition]] = {name: [] for name in service_ids}
     with store_errors(_READING):
-        for each in db[INTERVALS].find(wanted, _STATUS_FIELDS, batch_size=_BATCH_SIZE):
-            found[each["service"]].append(_transition(each))
+        for document in db[INTERVALS].find(wanted, _STATUS_FIELDS, batch_size=_BATCH_SIZE):
+            found[document["service"]].append(_transition(document))
     return {name: sorted(transitions) for name, transitions in found.items()}
 
 
@@ -148,7 +148,10 @@ def ending_in_gap(transitions: Sequence[Transition], gap_start: int | None) -> l
     """
     if gap_start is None:
         return list(transitions)
-    return [*(each for each in transitions if each.start < gap_start), Transition(gap_start, NOT_EVALUATED.status)]
+    return [
+        *(transition for transition in transitions if transition.start < gap_start),
+        Transition(gap_start, NOT_EVALUATED.status),
+    ]
 
 
 def gap_start(db: Store, now: float) -> int | None:
@@ -195,5 +198,5 @@ def state_at(db: Store, service_id: str, moment: float) -> State | None:
 def health_at_starts(db: Store, service_id: str, starts: Iterable[int]) -> dict[int, Health]:
     """Return a business service's health at each status change whose time is in ``starts``. Raises StoreError."""
     with store_errors(_READING):
-        found = db[INTERVALS].find({"_id": {"$in": [key(service_id, each) for each in starts]}})
+        found = db[INTERVALS].find({"_id": {"$in": [key(service_id, start) for start in starts]}})
         return {each["start"]: msgspec.convert(each["health"], Health) for each in found}

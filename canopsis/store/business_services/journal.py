@@ -24,9 +24,9 @@ def read(db: Store, attempt: Attempt) -> tuple[list[JournalBatch], bool]:
     """Return the batches, oldest first, and whether all are intact. A damaged one is empty. Raises StoreError."""
     batches, is_intact = [], True
     with store_errors(_READING):
-        for each in db[COLLECTION].find(sort=[("_id", 1)]):
-            batch = attempt(f"business service journal entry {each['_id']}", _decode, each)
-            batches.append(batch or JournalBatch(each["_id"], 0, []))
+        for document in db[COLLECTION].find(sort=[("_id", 1)]):
+            batch = attempt(f"business service journal entry {document['_id']}", _decode, document)
+            batches.append(batch or JournalBatch(document["_id"], 0, []))
             is_intact &= batch is not None
     return batches, is_intact
 
@@ -43,4 +43,4 @@ def writes(new: Sequence[JournalBatch], expired: Sequence[JournalBatch]) -> list
 def deletions(db: Store) -> list[Operation]:
     """Return the writes that empty the journal. Raises StoreError."""
     with store_errors(_READING):
-        return [Delete(each["_id"]) for each in db[COLLECTION].find({}, ["_id"])]
+        return [Delete(document["_id"]) for document in db[COLLECTION].find({}, ["_id"])]

@@ -71,7 +71,7 @@ def build_search_filter(db: Store, patterns: Sequence[Mapping[str, Any]]) -> Con
     until = monotonic() + _FILTER_SECONDS
     with store_errors("reading entities"):
         try:
-            return {"$or": [coverage.build_entity_prefilter(db, each, until) for each in patterns]}
+            return {"$or": [coverage.build_entity_prefilter(db, pattern, until) for pattern in patterns]}
         except TimeoutError:
             return {}
 
@@ -100,9 +100,9 @@ def by_ids(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothi
 def _candidates(db: Store, documents: Sequence[Document], attempt: Attempt) -> list[Candidate]:
     with_hosts = entities.with_hosts(db, documents)
     return [
-        attempt(f"entity {each['_id']}", _decode_candidate, each, with_hosts)
-        or Candidate(each["_id"], recorded=_recorded_containers(each), is_unreadable=True)
-        for each in documents
+        attempt(f"entity {document['_id']}", _decode_candidate, document, with_hosts)
+        or Candidate(document["_id"], recorded=_recorded_containers(document), is_unreadable=True)
+        for document in documents
     ]
 
 
@@ -125,7 +125,8 @@ def _recorded_containers(document: Document) -> Containers:
 def silent_sources(db: Store) -> dict[str, float]:
     """Return the time of the last event of each source that has stopped sending, by its id. Raises StoreError."""
     return {
-        connector_id(each.connector, each.connector_name): each.silent_since for each in entities.silent_sources(db)
+        connector_id(source.connector, source.connector_name): source.silent_since
+        for source in entities.silent_sources(db)
     }
 
 
@@ -133,7 +134,7 @@ def host_checks_among(
     db: Store, entity_ids: Collection[str], rules: Rules, attempt: Attempt = skip_nothing
 ) -> list[str]:
     """Return the entities whose failure means that their host is down, by the grouping rules. Raises StoreError."""
-    matchers = [each.matches for each in rules.rules if each.rule.by == "host"]
+    matchers = [rule.matches for rule in rules.rules if rule.rule.by == "host"]
     found = by_ids(db, entity_ids, attempt) if matchers and entity_ids else []
     failing = {each.entity_id: each.subject | {"state": CRITICAL} for each in found if each.subject}
     return [name for name, subject in failing.items() if any(matches(subject) for matches in matchers)]
@@ -177,23 +178,23 @@ def evaluate(
 
     Raises TimeoutError if finding the members takes more than ``seconds``; StoreError.
     """
-    given = {each.id: each for each in definitions}
+    given = {definition.id: definition for definition in definitions}
     outside = states.current(db, {child for each in given.values() for child in each.children()} - given.keys(), now)
     graph = Graph(given.values(), {name: state.as_member or state.health.status for name, state in outside.items()})
     entity_ids, until = set(graph.listed), monotonic() + seconds
     with store_errors("reading entities"):
-        for pattern in (each.pattern for service in given.values() for each in service.members if each.pattern):
+        for pattern in (member.pattern for service in given.values() for member in service.members if member.pattern):
             entity_ids.update(coverage.matching_entities(db, pattern, until))
-        wanted = {"component": {"$in": list({names_in(each)[1] for each in entity_ids})}, "open": True}
+        wanted = {"component": {"$in": list({names_in(entity_id)[1] for entity_id in entity_ids})}, "open": True}
         found = db[alarms.COLLECTION].find(wanted, [*ALARM_FIELDS, "output"], batch_size=_BATCH_SIZE)
         open_alarms = {each["entity_id"]: each for each in found}
     candidates, evidence = by_ids(db, entity_ids), Evidence(Journal())
-    for each in candidates:
-        evidence.add_member(each.entity_id, each.sources)
+    for candidate in candidates:
+        evidence.add_member(candidate.entity_id, candidate.sources)
     evidence.add_host_checks(host_checks_among(db, open_alarms, grouping or RuleSet()))
     _read_evidence(db, evidence, {name: x for name, x in open_alarms.items() if evidence.matters(name)}, now)
-    for each in candidates:
-        graph.put_entity(each.entity_id, each.subject, evidence.status(each.entity_id))
+    for candidate in candidates:
+        graph.put_entity(candidate.entity_id, candidate.subject, evidence.status(candidate.entity_id))
     graph.settle()
     reporters = {name: evidence.worst_alarm(name)[0] for name, each in graph.members.items() if each.status.state}
     return LiveGraph(graph, {name: open_alarms[each] for name, each in reporters.items() if each in open_alarms})

@@ -38,8 +38,8 @@ def undecided(db: Store, service_ids: Collection[str], span: Period) -> dict[str
     wanted = {"service": {"$in": list(service_ids)}, "start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
     found: dict[str, list[Proposal]] = {}
     with store_errors("reading proposed corrections"):
-        for each in db[COLLECTION].find(wanted | {"decided": None}, sort=[("start", ASCENDING)]):
-            found.setdefault(each["service"], []).append(msgspec.convert(each, Proposal))
+        for document in db[COLLECTION].find(wanted | {"decided": None}, sort=[("start", ASCENDING)]):
+            found.setdefault(document["service"], []).append(msgspec.convert(document, Proposal))
     return found
 
 

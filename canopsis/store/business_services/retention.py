@@ -58,7 +58,7 @@ def _keep_ends(db: Store, service_id: str, versions: Sequence[Version], span: Pe
     totals = sums.running_totals(db, [(service_id, edge) for edge in span], {service_id: versions}, span.stop)
     state = history.state_at(db, service_id, span.stop)
     ends = {
-        sums.COLLECTION: [sums.insert(service_id, each) for each in totals.values()],
+        sums.COLLECTION: [sums.insert(service_id, total) for total in totals.values()],
         history.INTERVALS: [
             history.interval_write(service_id, int(span.stop), state.health if state else NOT_EVALUATED)
         ],

@@ -79,7 +79,9 @@ def apply_corrections(
 
     Only the corrected part of the history is read. Raises StoreError.
     """
-    overlapping = [each for each in corrections if each.start < span.stop and span.start < each.stop]
+    overlapping = [
+        correction for correction in corrections if correction.start < span.stop and span.start < correction.stop
+    ]
     if not overlapping:
         return totals
     start, stop = min(each.start for each in overlapping), max(each.stop for each in overlapping)

@@ -128,7 +128,7 @@ class Entity(ShownFacts, kw_only=True):
     silent_since: float | None = None
 
 
-_SHOWN = frozenset(each.encode_name for each in msgspec.structs.fields(Entity))
+_SHOWN = frozenset(field.encode_name for field in msgspec.structs.fields(Entity))
 
 
 class EntityQuery(TaggedQuery, frozen=True):
@@ -211,8 +211,8 @@ def _inherited_only(own: KnownEntity, combined: KnownEntity) -> Document:
     found = {
         "team": not own.team and combined.team,
         "owner": not own.owner and combined.owner,
-        "tags": [each for each in combined.tags if each not in own.tags],
-        "parents": [id_of(each) for each in combined.parents if each not in own.parents],
+        "tags": [tag for tag in combined.tags if tag not in own.tags],
+        "parents": [id_of(parent) for parent in combined.parents if parent not in own.parents],
         INFOS: {name: value for name, value in combined.infos.items() if name not in own.infos},
     }
     disabled = {} if own.enabled == combined.enabled else {"enabled": False}
@@ -273,6 +273,6 @@ def with_host_ids(entity_ids: Iterable[str]) -> list[str]:
 
 def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:
     """Return the given entities by id, plus the host of each service, read from the database. Raises StoreError."""
-    found = {each["_id"]: each for each in documents}
+    found = {document["_id"]: document for document in documents}
     missing = {host for host in map(host_of, found) if host is not None} - found.keys()
     return found | (by_ids(db, sorted(missing)) if missing else {})

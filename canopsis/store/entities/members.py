@@ -67,7 +67,9 @@ def narrow_scope(db: Store, query: FactQuery) -> Paging:
 
 def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
     wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
-    found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)]
+    found = [
+        document[field] for document in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)
+    ]
     if len(found) > MAX_MEMBERS:
         allowed = f"a fact that at most {MAX_MEMBERS} entities have without inheriting it: choose a rarer one"
         problem = f"{{value}} is set directly on more than {MAX_MEMBERS} entities"
@@ -103,7 +105,7 @@ def _own_match(term: Term) -> Condition:
     """Return the filter for entities that meet a condition, such as a team, without inheriting it from a host."""
     values = sorted(term.values)
     if _info(term):
-        return condition_of(search.of_infos(((_info(term), each) for each in values), escape)[0])
+        return condition_of(search.of_infos(((_info(term), value) for value in values), escape)[0])
     found = condition_of(search.any_of(term.field, map(id_of, values) if term.field == "parents" else values))
     return {"$and": [found, {term.field: {"$ne": ""}}]}
 
@@ -117,7 +119,7 @@ def _of_service(term: Term) -> Condition:
         return _own_match(term)
     of_host = {"$first": {"$split": ["$_id", "/"]}}
     host = {"$replaceOne": {"input": of_host, "find": "resource:", "replacement": "component:"}}
-    named = "|".join(wildcards.like(id_of(each), "parent") for each in sorted(term.values))
+    named = "|".join(wildcards.like(id_of(value), "parent") for value in sorted(term.values))
     holds = {"$and": [{"$ne": ["$$this", host]}, {"$regexMatch": {"input": "$$this", "regex": named}}]}
     return _own_match(term) | {"$expr": {"$anyElementTrue": [{"$map": {"input": as_list("$parents"), "in": holds}}]}}
 

@@ -75,7 +75,7 @@ class Plan:
         elif edit.action != "set":
             self.exists[edit.id] = edit.action == "update"
         if "parents" in edit.facts:
-            self.parents[edit.id] = [id_of(each) for each in edit.facts["parents"] or ()]
+            self.parents[edit.id] = [id_of(parent) for parent in edit.facts["parents"] or ()]
 
     def refuse(self, error: InputError) -> None:
         """Record an error. Any error prevents the entire import."""
@@ -109,7 +109,7 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
     needed = _needed_hosts(plan)
     removes_unlisted = plan.origin.whole and plan.is_complete
     deleted, released = _dropped_entities(db, plan, needed) if removes_unlisted else (set(), set())
-    services = {each["_id"] for each in _services_of(db, plan.deleted)} - plan.deleted
+    services = {service["_id"] for service in _services_of(db, plan.deleted)} - plan.deleted
     gone = plan.deleted | deleted | services
     if plan.scope is not None:
         _check_services(db, plan, plan.places.keys() | released)
@@ -160,7 +160,7 @@ def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
 def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
     """Reject an edit of a host if any of its services is outside the user's scope, since services inherit from it."""
     services = _services_of(db, filter(plan.reaches, entity_ids))
-    for host in sorted({each["component"] for each in services if not plan.reaches(each["_id"])}):
+    for host in sorted({service["component"] for service in services if not plan.reaches(service["_id"])}):
         plan.refuse_out_of_scope(id_of(host), "the services of", host)
 
 
@@ -180,15 +180,15 @@ def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[st
     """Return the parents that ``hosts`` and all their ancestors will have after the import."""
     graph: dict[str, list[str]] = {}
     while hosts:
-        stored = _parents_of(db, [each for each in hosts if each not in plan.parents and each not in plan.deleted])
-        graph |= {each: plan.parents.get(each, stored.get(each, [])) for each in hosts}
-        hosts = {parent for each in hosts for parent in graph[each] if parent not in graph}
+        stored = _parents_of(db, [host for host in hosts if host not in plan.parents and host not in plan.deleted])
+        graph |= {host: plan.parents.get(host, stored.get(host, [])) for host in hosts}
+        hosts = {parent for host in hosts for parent in graph[host] if parent not in graph}
     return graph
 
 
 def _hosts(plan: Plan) -> dict[str, str]:
     """Map the id of each host that has services in the import to the id of one such service."""
-    return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
+    return {host: place for place in plan.places if place not in plan.deleted and (host := host_of(place))}
 
 
 def _needed_hosts(plan: Plan) -> dict[str, str]:
@@ -223,14 +223,16 @@ def _dropped_entities(db: Store, plan: Plan, needed: Collection[str]) -> tuple[s
                 stays = not plan.is_inventory or len(each["origins"]) > 1 or each["_id"] in needed
                 (released if stays else deleted).add(each["_id"])
     gone = deleted | plan.deleted
-    in_use = {id_of(each["component"]) for each in _services_of(db, deleted) if each["_id"] not in gone}
+    in_use = {id_of(service["component"]) for service in _services_of(db, deleted) if service["_id"] not in gone}
     for host in sorted(in_use):
         plan.warn(f"{_name(host)} is no longer in the file; it stays, because it has services from elsewhere")
     return deleted - in_use, released | in_use
 
 
 def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
-    children = {each["_id"]: each["parents"] for each in _find(db, "parents", filter(_is_host, gone), "parents")}
+    children = {
+        document["_id"]: document["parents"] for document in _find(db, "parents", filter(_is_host, gone), "parents")
+    }
     for child, above in sorted(children.items()):
         lost = [each for each in above if each in gone]
         if child in gone or child in plan.parents:
@@ -247,7 +249,7 @@ def _services_of(db: Store, entity_ids: Iterable[str]) -> Iterator[Document]:
 
 def _parents_of(db: Store, entity_ids: Iterable[str]) -> dict[str, list[str]]:
     """Return the stored parents by entity id. Entities that do not exist are omitted."""
-    return {each["_id"]: each.get("parents", []) for each in _find(db, "_id", entity_ids, "parents")}
+    return {document["_id"]: document.get("parents", []) for document in _find(db, "_id", entity_ids, "parents")}
 
 
 def _find(db: Store, name: str, values: Iterable[str], shown: str) -> Iterator[Document]:

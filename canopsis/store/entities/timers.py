@@ -79,7 +79,7 @@ def find_due(db: Store, now: float, limit: int) -> list[Document]:
 def find_existing(db: Store, entity_ids: Sequence[str]) -> set[str]:
     """Return those of the ids that are stored. This reads only the index. Raises StoreError."""
     with store_errors("reading entities"):
-        return {each["_id"] for each in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}}, ["_id"])}
+        return {document["_id"] for document in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}}, ["_id"])}
 
 
 def page(db: Store, after: str, limit: int) -> list[Document]:
@@ -181,7 +181,7 @@ def announce_needs(db: Store) -> None:
 def _announce(db: Store, condition: Document) -> None:
     wanted = condition | {"changed": {"$exists": False}}
     with store_errors("marking entities"):
-        ids = [each["_id"] for each in db[COLLECTION].find(wanted, ["_id"])]
+        ids = [document["_id"] for document in db[COLLECTION].find(wanted, ["_id"])]
         for start in range(0, len(ids), _BATCH_SIZE):
             db[COLLECTION].update_many({"_id": {"$in": ids[start : start + _BATCH_SIZE]}}, {"$set": CHANGED})
 

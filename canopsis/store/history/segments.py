@@ -184,7 +184,7 @@ def _estimated_size(event: Event) -> int:
 
 
 def _payload(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], received: float) -> bytes:
-    known = {each.event_id: [*trail[each.event_id]] for each in events if each.event_id in trail} if trail else {}
+    known = {event.event_id: [*trail[event.event_id]] for event in events if event.event_id in trail} if trail else {}
     return _JSON.encode([Group(received, [*events], known)])
 
 
@@ -313,8 +313,8 @@ def without_entities(segment: Mapping[str, Any], entity_ids: Collection[str]) ->
     """Return an event log document without the events of these entities, or None if no event is left."""
     kept: list[Group] = []
     for group in groups(segment):
-        if events := [each for each in group.events if each.entity_id not in entity_ids]:
-            trail = {each.event_id: group.trail[each.event_id] for each in events if each.event_id in group.trail}
+        if events := [event for event in group.events if event.entity_id not in entity_ids]:
+            trail = {event.event_id: group.trail[event.event_id] for event in events if event.event_id in group.trail}
             kept.append(Group(group.received, events, trail))
     if not kept:
         return None

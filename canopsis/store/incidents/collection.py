@@ -80,7 +80,10 @@ def find_open(db: Store, alarm_ids: Collection[str]) -> StoredIncident | None:
 def find_due_ids(db: Store, now: float) -> list[str]:
     """Return the incidents whose timeline is due to be brought up to date, the most overdue first."""
     with store_errors("reading major incidents"):
-        return [each["_id"] for each in db[COLLECTION].find({"copy_at": {"$lte": now}}, ["_id"], sort=[("copy_at", 1)])]
+        return [
+            document["_id"]
+            for document in db[COLLECTION].find({"copy_at": {"$lte": now}}, ["_id"], sort=[("copy_at", 1)])
+        ]
 
 
 def add(db: Store, incident: StoredIncident) -> bool:

@@ -57,7 +57,7 @@ class _CopyPass:
     def __init__(self, db: Store, incident: StoredIncident, now: float) -> None:
         self._db, self._incident, self._now = db, incident, now
         self._until = inf if incident.resolved is None else incident.resolved + AFTER_RESOLUTION
-        self._alarms = {each.alarm_id: each for each in incident.alarms}
+        self._alarms = {alarm.alarm_id: alarm for alarm in incident.alarms}
         self._entries: list[IncidentEntry] = []
 
     def run(self) -> Writes:
@@ -71,7 +71,7 @@ class _CopyPass:
         for run in runs.of_alarms(self._db, self._alarms):
             self._entries += timeline.copy_run(self._alarms[run.alarm_id], run)
         self._copy_changes(linked)
-        self._entries = [each for each in self._entries if each.t <= self._until]
+        self._entries = [entry for entry in self._entries if entry.t <= self._until]
         # A last update is often published long after the resolution.
         self._copy_published_updates()
         inserts = self._insert_new_entries()
@@ -79,7 +79,7 @@ class _CopyPass:
         incident.alarms = sorted(self._alarms.values(), key=lambda each: (bool(each.cause_id), each.began, each.name))
         downtimes = downtime.measure(self._db, incident, self._now)
         service_ids = {*incident.business_services, *(each.business_service for each in downtimes)}
-        entity_ids = {*(each.entity_id for each in incident.alarms), *map(business_service_entity, service_ids)}
+        entity_ids = {*(alarm.entity_id for alarm in incident.alarms), *map(business_service_entity, service_ids)}
         fields = {
             "alarms": incident.alarms,
             "downtimes": downtimes,
@@ -117,7 +117,7 @@ class _CopyPass:
     def _find_changed_followers(self, linked: dict[str, Alarm]) -> list[tuple[str, str]]:
         """Return the id and the cause's id of each follower that is new, or has new steps."""
         rows = self._db[alarms.COLLECTION]
-        known = [each.alarm_id for each in self._alarms.values() if each.cause_id]
+        known = [alarm.alarm_id for alarm in self._alarms.values() if alarm.cause_id]
         room = max(0, MAX_FOLLOWERS - len(known))
         is_new = {
             "cause.alarm_id": {"$in": list(linked)},
@@ -147,8 +147,8 @@ class _CopyPass:
             self._entries += timeline.copy_deliveries(self._alarms[alarm_id], deliveries)
 
     def _copy_changes(self, linked: dict[str, Alarm]) -> None:
-        entity_ids = {each for alarm in linked.values() for each in related_entities(msgspec.to_builtins(alarm))}
-        of_alarms = (each for alarm in self._alarms.values() for each in alarm.business_services)
+        entity_ids = {entity for alarm in linked.values() for entity in related_entities(msgspec.to_builtins(alarm))}
+        of_alarms = (service for alarm in self._alarms.values() for service in alarm.business_services)
         entity_ids.update(map(business_service_entity, (*self._incident.business_services, *of_alarms)))
         since = self._incident.began - LOOKBACK
         found = recent_changes.of_entities(
@@ -160,7 +160,7 @@ class _CopyPass:
         for publication in self._incident.publications:
             if page := rules.get(self._db, status_page.KIND.name, publication.page):
                 updates = status_pages.updates(self._db, publication.page)
-                own = (each for each in updates if each.incident == publication.incident)
+                own = (update for update in updates if update.incident == publication.incident)
                 self._entries += (timeline.copy_update(each, page["title"]) for each in own)
 
     def _insert_new_entries(self) -> list[Operation]:

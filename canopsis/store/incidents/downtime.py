@@ -24,7 +24,7 @@ def measure(db: Store, incident: MajorIncident, now: float) -> list[IncidentDown
 
     span = Period(int(incident.began), int(max(incident.began, incident.resolved or now)))
     corrections = history.corrections(db, versions, span)
-    measured = sums.measure(db, [(each, span) for each in versions], versions, now)
+    measured = sums.measure(db, [(version, span) for version in versions], versions, now)
     downtimes = []
     for service_id, uncorrected in zip(versions, measured, strict=True):
         own_corrections = corrections.get(service_id, ())

@@ -30,7 +30,7 @@ def add(db: Store, incident_id: str, entry: IncidentEntry) -> None:
 def read(db: Store, incident_id: str) -> list[IncidentEntry]:
     """Return a timeline, oldest entry first. Raises StoreError."""
     with store_errors(_READING):
-        found = [each["entry"] for each in db[COLLECTION].find({"incident": incident_id})]
+        found = [document["entry"] for document in db[COLLECTION].find({"incident": incident_id})]
     return sorted(msgspec.convert(found, list[IncidentEntry]), key=lambda each: each.t)
 
 

@@ -21,8 +21,10 @@ def get_all(db: Store, window_ids: Collection[str]) -> dict[str, ImportRecord]:
     """Return the calendar import records of these maintenance windows, by window id. Raises StoreError."""
     with store_errors("reading the versions of calendar events"):
         return {
-            each["_id"]: ImportRecord(Version(each["sequence"], each["modified"]), each["digest"], each["has_window"])
-            for each in db[COLLECTION].find({"_id": {"$in": list(window_ids)}})
+            document["_id"]: ImportRecord(
+                Version(document["sequence"], document["modified"]), document["digest"], document["has_window"]
+            )
+            for document in db[COLLECTION].find({"_id": {"$in": list(window_ids)}})
         }
 
 

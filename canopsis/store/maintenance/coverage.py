@@ -85,7 +85,7 @@ def find_covered(
                     if alert is not None:
                         of_alerts[alarm.id] = {"state": alert.state, "output": alert.output}
             found.entities.update(
-                each for each in matching_entities(db, pattern, until) if scope is None or scope.holds(each)
+                entity for entity in matching_entities(db, pattern, until) if scope is None or scope.holds(entity)
             )
             hosts = _find_checked_hosts(db, found.entities, host_checks, until)
             for each in chain(_find_grouped_entities(db, list(states), until), _find_dependents(db, hosts, until)):
@@ -106,7 +106,9 @@ def _find_checked_hosts(db: Store, entity_ids: set[str], host_checks: Sequence[M
     hosts = {name for kind, name, _ in map(names_in, entity_ids) if kind == "component"}
     if not host_checks:
         return hosts
-    services = [each for each in entity_ids if (host := host_of(each)) is not None and host not in entity_ids]
+    services = [
+        entity_id for entity_id in entity_ids if (host := host_of(entity_id)) is not None and host not in entity_ids
+    ]
     fields = {"component", "connectors", BUSINESS_SERVICES, *FACTS}
     for batch in _batches(db, entities.COLLECTION, {"_id": {"$in": services}}, fields, until):
         known = entities.with_hosts(db, batch)

@@ -25,5 +25,5 @@ def decode_each(
     noun: str, documents: Iterable[Document], decode: Callable[[Document], R], attempt: Attempt
 ) -> dict[str, R]:
     """Decode documents into a dict keyed by id. ``attempt`` may skip invalid ones; ``noun`` labels them in errors."""
-    decoded = {each["_id"]: attempt(f"{noun} {each['_id']}", decode, each) for each in documents}
+    decoded = {document["_id"]: attempt(f"{noun} {document['_id']}", decode, document) for document in documents}
     return {key: value for key, value in decoded.items() if value is not None}

@@ -77,7 +77,7 @@ def _end_sessions(db: Store, claim: Claim) -> None:
     """Kill the MongoDB sessions of other holders of these fences. A crashed holder's transaction keeps them locked."""
     others = {"_id": {"$in": list(claim.names)}, "holder": {"$ne": claim.holder}}
     holders = db[COLLECTION].distinct("holder", others)
-    sessions = [{"id": Binary(bytes.fromhex(each), UUID_SUBTYPE)} for each in holders]
+    sessions = [{"id": Binary(bytes.fromhex(holder), UUID_SUBTYPE)} for holder in holders]
     if sessions:
         db.client.admin.command("killSessions", sessions)
 

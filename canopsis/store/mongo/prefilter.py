@@ -37,4 +37,4 @@ def _condition(operator: str, operand: Any) -> Condition | None:  # noqa: ANN401
         return {"$regex": wildcards.like(operand, operator)}
     values = [operand] if operator == "$eq" else operand if operator in ("$in", "$all") else [None]
     # Documents of earlier releases may lack a field that patterns treat as empty.
-    return {"$in": values} if all(each not in (None, "") for each in values) else None
+    return {"$in": values} if all(value not in (None, "") for value in values) else None

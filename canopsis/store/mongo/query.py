@@ -157,9 +157,9 @@ def restrict_to_scope(listing: Listing, condition: Condition, within: Scope | No
 
 def _scope_filter(listing: Listing, names: str, members: Sequence[Members]) -> Condition:
     choices: list[Condition] = [{listing.entity: {"$regex": names}}]
-    for each in members:
-        of_hosts = {"$and": [_of_hosts(listing, each), {listing.entity: {"$nin": list(each.but)}}]}
-        choices += [of_hosts, {listing.entity: {"$in": list(each.also)}}]
+    for member in members:
+        of_hosts = {"$and": [_of_hosts(listing, member), {listing.entity: {"$nin": list(member.but)}}]}
+        choices += [of_hosts, {listing.entity: {"$in": list(member.also)}}]
     # The double negation keeps indexes out of it: with thousands of names, planning takes longer than scanning.
     return {"$nor": [{"$nor": choices}]} if members else choices[0]
 

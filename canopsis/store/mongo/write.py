@@ -107,9 +107,13 @@ def _session_of(db: Store, claim: Claim) -> AbstractContextManager[ClientSession
 def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: ClientSession) -> None:
     fences.hold(db, claim, session)
     for collection, operations in writes.items():
-        updates = [_guarded_update(each) for each in operations if isinstance(each, Guarded)]
-        inserts = [each.document for each in operations if isinstance(each, Insert) and not each.may_exist]
-        if_absent = [_if_absent(each) for each in operations if isinstance(each, Insert) and each.may_exist]
+        updates = [_guarded_update(operation) for operation in operations if isinstance(operation, Guarded)]
+        inserts = [
+            operation.document for operation in operations if isinstance(operation, Insert) and not operation.may_exist
+        ]
+        if_absent = [
+            _if_absent(operation) for operation in operations if isinstance(operation, Insert) and operation.may_exist
+        ]
         try:
             if updates:
                 found = db[collection].bulk_write(updates, session=session).matched_count

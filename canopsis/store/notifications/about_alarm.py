@@ -29,7 +29,7 @@ def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -
         by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MAX_RULES]]
         rows = sorted((row for each in by_rule for row in each), key=lambda row: (row["created"], row["_id"]))
         wanted = sorted({row["digest"] for row in rows if "digest" in row})
-        digests = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
+        digests = {document["_id"]: document for document in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
     is_cut = len(names) > MAX_RULES or any(len(each) == 2 * AT_EACH_END for each in by_rule)
     return [_delivery(row, digests.get(row.get("digest"), row)) for row in rows], is_cut
 

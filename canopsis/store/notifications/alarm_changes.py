@@ -73,7 +73,7 @@ def _read_past_followers(db: Store, enough: int, now: float, attempt: Attempt) -
                 skipped_ids.update(entry["group_alarm_ids"])
                 continue
             changes = attempt(f"change feed entry {entry['_id']}", _DECODER.decode, entry.get("items", b""))
-            if changes is None or any(each.alarm_id in skipped_ids for each in changes):
+            if changes is None or any(change.alarm_id in skipped_ids for change in changes):
                 return None
             unread.changes += changes
             unread.done.append(Delete(entry["_id"]))

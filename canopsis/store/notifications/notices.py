@@ -59,7 +59,9 @@ def recently_resolved(db: Store, entity_ids: Collection[str], since: float) -> s
     """Return the ids of these entities' resolved alarms still failing at ``since`` or later. Raises StoreError."""
     condition = {"entity_id": {"$gt": "", "$in": sorted(entity_ids)}, "break_at": {"$gte": since}}
     with store_errors("reading notices"):
-        return {each["alarm_id"] for each in db[COLLECTION].find(condition, ["alarm_id"], batch_size=_BATCH_SIZE)}
+        return {
+            document["alarm_id"] for document in db[COLLECTION].find(condition, ["alarm_id"], batch_size=_BATCH_SIZE)
+        }
 
 
 def any_open(db: Store) -> bool:

@@ -57,7 +57,7 @@ def count_checks(db: Store, span: Period, attempt: Attempt = skip_nothing) -> tu
     ):
         for segment in found:
             for group in attempt(f"events of segment {segment['_id']}", segments.head_groups, segment) or ():
-                checked = [each.entity_id for each in group.events if each.event_type == "check"]
+                checked = [event.entity_id for event in group.events if event.event_type == "check"]
                 batches[group.received, group.events[0].event_id] = checked
             received, events_read = segments.received_at(segment["_id"]), events_read + segment["n"]
             if received > stop:

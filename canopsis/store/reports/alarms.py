@@ -72,10 +72,12 @@ def _in_batches(documents: Sequence[Document]) -> Iterator[Sequence[Document]]:
 def _restore_needed_steps(db: Store, incidents: Iterable[Document]) -> None:
     """Add archived history entries to the alarms in ``incidents``, in place, where report figures depend on them."""
     for _ in range(MAX_SEGMENTS):
-        incidents = [each for each in incidents if each.get("older") and alarm_sums.needs_older_steps(each)]
+        incidents = [
+            incident for incident in incidents if incident.get("older") and alarm_sums.needs_older_steps(incident)
+        ]
         if not incidents:
             return
-        segments = alarm_steps.get_many(db, [each["older"] for each in incidents])
+        segments = alarm_steps.get_many(db, [incident["older"] for incident in incidents])
         for alarm in incidents:
             segment = segments.get(alarm["older"], {"older": "", "steps": []})
             steps = restore_steps(_as_steps(alarm["steps"]), _as_steps(segment["steps"]))
@@ -94,8 +96,8 @@ def open_revisions(db: Store, zone: ZoneInfo) -> dict[str, str]:
     """Map each day to a fingerprint of its still-open alarms, to detect outdated report totals. Raises StoreError."""
     by_day = defaultdict(list)
     with store_errors("reading alarms"):
-        for each in db[alarms.COLLECTION].find({"open": True}, ["created", "rev"], batch_size=_BATCH_SIZE):
-            by_day[_day_of(each, zone)].append(each["rev"])
+        for document in db[alarms.COLLECTION].find({"open": True}, ["created", "rev"], batch_size=_BATCH_SIZE):
+            by_day[_day_of(document, zone)].append(document["rev"])
     return {day: _revision(revisions) for day, revisions in by_day.items()}
 
 
@@ -103,7 +105,10 @@ def days_of_resolved(db: Store, since: float, zone: ZoneInfo) -> set[str]:
     """Return the opening dates of the alarms that were resolved at or after ``since``. Raises StoreError."""
     wanted = {"open": False, "resolved": {"$gte": since}}
     with store_errors("reading alarms"):
-        return {_day_of(each, zone) for each in db[alarms.COLLECTION].find(wanted, ["created"], batch_size=_BATCH_SIZE)}
+        return {
+            _day_of(document, zone)
+            for document in db[alarms.COLLECTION].find(wanted, ["created"], batch_size=_BATCH_SIZE)
+        }
 
 
 def all_days(db: Store, zone: ZoneInfo) -> list[str]:

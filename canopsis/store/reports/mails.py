@@ -33,4 +33,6 @@ def outbox_entry(
     rule = OUTBOX_PREFIX + schedule_id
     content = {"alarm_id": rule, "entity_id": "", "event_id": occasion, "text": text, "query": query}
     entry = notifications.build_insert(rule, content, [REPORT], now).document
-    return Insert(entry | {"subject": subject, "attachments": [structs.asdict(each) for each in attachments]})
+    return Insert(
+        entry | {"subject": subject, "attachments": [structs.asdict(attachment) for attachment in attachments]}
+    )

@@ -81,7 +81,7 @@ def revisions(db: Store) -> dict[str, str]:
     It is used to detect that those alarms have changed since, and is empty if none was open. Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
-        return {each["_id"]: each.get("revision", "") for each in db[COLLECTION].find({}, ["revision"])}
+        return {document["_id"]: document.get("revision", "") for document in db[COLLECTION].find({}, ["revision"])}
 
 
 def counted_until(db: Store) -> float | None:
@@ -132,7 +132,9 @@ def archive_alarms(db: Store, day: date, alarm_ids: Sequence[str], figures: Mapp
 def pending_deletions(db: Store) -> dict[str, list[str]]:
     """Return the ids of the expired alarms that await deletion, keyed by the day they opened. Raises StoreError."""
     with store_errors("reading the periods of reports"):
-        return {each["_id"]: each["pending"] for each in db[COLLECTION].find({"deleting": True}, ["pending"])}
+        return {
+            document["_id"]: document["pending"] for document in db[COLLECTION].find({"deleting": True}, ["pending"])
+        }
 
 
 def finish_deletion(day: str) -> Operation:

@@ -47,7 +47,7 @@ def report(db: Store, request: ReportRequest) -> PeriodReport:
     both = sums.read(db, key, period), sums.read(db, key, period.previous())
     built = build_report(request, both, _coverage(db, request), _sla_results(db, request))
     built.trends = find_trends(built)
-    authors = [each.acknowledged_by for each in built.longest_outages if each.acknowledged_by]
+    authors = [outage.acknowledged_by for outage in built.longest_outages if outage.acknowledged_by]
     built.person_names = display_names.find_person_names(db, authors)
     if built.team:
         built.subject_name = display_names.find_item_name(db, "team", built.team)

@@ -41,8 +41,8 @@ def next_deletions(db: Store, before: float, limit: int) -> Writes:
             retention.COLLECTION: [retention.record_deletion(retention.REPORT_DAYS, before)],
         }
     if totals:
-        return {sums.COLLECTION: [Delete(each["_id"]) for each in totals]}
-    return {periods.COLLECTION: [Delete(each["_id"]) for each in days]}
+        return {sums.COLLECTION: [Delete(total["_id"]) for total in totals]}
+    return {periods.COLLECTION: [Delete(day["_id"]) for day in days]}
 
 
 def _first_of_month(moment: float) -> date:

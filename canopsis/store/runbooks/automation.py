@@ -21,7 +21,7 @@ def read(db: Store) -> Automation:
     """Return the switch, the runner's last report and the mode of each automatic runbook. Raises StoreError."""
     is_automatic = {"kind": KIND.name, "rule.automatic": {"$ne": None}}
     with store_errors("reading the state of automatic runs"):
-        stored = {each["_id"]: each for each in db[COLLECTION].find()}
+        stored = {document["_id"]: document for document in db[COLLECTION].find()}
         runbooks = list(db[rules.COLLECTION].find(is_automatic, ["id", "updated"]))
     modes = {}
     for runbook in runbooks:

@@ -18,7 +18,7 @@ def find_revisions(db: Store, patterns: Sequence[Document], since: float) -> dic
     The newest alarm comes first. Alarms that are grouped under a cause are left out.
     """
     wanted: Document = {"open": True, "created": {"$gte": since}, "state": {"$gt": 0}, "cause": None}
-    choices = [build_prefilter(each, alarms.stored_field) for each in patterns]
+    choices = [build_prefilter(pattern, alarms.stored_field) for pattern in patterns]
     if all(choices):
         wanted["$or"] = choices
     with store_errors("reading alarms"):

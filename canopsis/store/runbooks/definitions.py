@@ -21,7 +21,7 @@ class RunbookStore(RuleStore[Runbook]):
         return super().put(db, rule, author, rev)
 
     def put_all(self, db: Store, rules: Sequence[Runbook], author: str) -> list[OldAndNewRule]:
-        automation.forget(db, [each.id for each in rules if each.automatic is None])
+        automation.forget(db, [rule.id for rule in rules if rule.automatic is None])
         return super().put_all(db, rules, author)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:

@@ -143,7 +143,10 @@ def automatic_results(db: Store, alarm_ids: Collection[str]) -> dict[str, Docume
     """Return the result of the launched automatic run of each alarm that had one. Raises StoreError."""
     launched = {"alarm_id": {"$in": list(alarm_ids)}, "number": AUTOMATIC, "launched_at": {"$ne": None}}
     with store_errors("reading runs"):
-        return {each["alarm_id"]: each for each in db[COLLECTION].find(launched, ["alarm_id", "state", "saved_page"])}
+        return {
+            document["alarm_id"]: document
+            for document in db[COLLECTION].find(launched, ["alarm_id", "state", "saved_page"])
+        }
 
 
 def _find(db: Store, condition: Document, attempt: Attempt = skip_nothing) -> list[Run]:

@@ -47,7 +47,9 @@ class StorySite:
         self._moves: list[dict[str, int]] = []
         self._beat_before: object = None
         chain = default_chain(PARTITIONS)
-        quick = (replace(each, beat_interval=1.0) if each.process == "sender" else each for each in chain.engines)
+        quick = (
+            replace(engine, beat_interval=1.0) if engine.process == "sender" else engine for engine in chain.engines
+        )
         chain, store = replace(chain, engines=tuple(quick)), replace(site.database.settings(), database=site.db.name)
         self.engines = {
             name: EngineProcess(ProcessSettings(name, chain, site.broker.settings(), store), folder / f"{name}.log")

@@ -52,7 +52,7 @@ class StoryRun:
             assert response.status == 201, response.data
         [preview] = self.web.post("/api/v1/maintenance-windows/preview", WINDOW).json["data"]
         assert preview["hosts"] == {"total": 10, "names": WEB}
-        assert [each["stop"] - each["start"] for each in preview["periods"]] == [9 * 3600]
+        assert [period["stop"] - period["start"] for period in preview["periods"]] == [9 * 3600]
         assert self.web.post("/api/v1/maintenance-windows", WINDOW).status == 201
         self.site.come_to_rest()
         self.visitor.log_in("some-operator")
@@ -61,7 +61,7 @@ class StoryRun:
         self.shown = {name: text for name, text in (self.shown | scene.shown).items() if text is not None}
         self.told = sorted([*self.told, *scene.told])
         self.site.move_to(at(scene.at))
-        self.site.await_events([*self._poll(scene), *(name for each in scene.alerts for name in self._alert(each))])
+        self.site.await_events([*self._poll(scene), *(name for alert in scene.alerts for name in self._alert(alert))])
         self.site.wait_for(self._has_the_alarms)
         self.site.come_to_rest()
         self._has_the_alarms()
@@ -74,7 +74,7 @@ class StoryRun:
         assert self._list("dead-letters") == []
         alarms = [self._list(f"alarms/{each['_id']}")[0] for each in self._list("alarms?show=all&limit=100")]
         return {
-            "alarms": {f"{_name(each)} {round(each['created'])}": _comparable(each) for each in alarms},
+            "alarms": {f"{_name(alarm)} {round(alarm['created'])}": _comparable(alarm) for alarm in alarms},
             "notifications": {f"{_line(each)} {round(each['timestamp'])}": _comparable(each) for each in self._came()},
         }
 
@@ -132,8 +132,8 @@ class StoryRun:
     def _came(self) -> list[Json]:
         """Return what the receiver got. A crash may repeat a delivery, but only with the same id and content."""
         bodies = list(self.receiver.bodies)
-        once = {each["notification_id"]: each for each in bodies}
-        assert [each for each in bodies if each != once[each["notification_id"]]] == []
+        once = {body["notification_id"]: body for body in bodies}
+        assert [body for body in bodies if body != once[body["notification_id"]]] == []
         assert len(bodies) == len(once) or self.site.deaths
         return list(once.values())
 
@@ -154,7 +154,7 @@ class StoryRun:
         assert sorted([state.lower(), *rest] for state, *rest in seen["rows"]) == sorted(expected)
         states, planned = Counter(self._counting().values()), len(self._with("maintenance"))
         counters = [states["critical"], states["warning"], states["unknown"], *([planned] if planned else [])]
-        assert seen["counters"] == [str(each) for each in counters]
+        assert seen["counters"] == [str(counter) for counter in counters]
         assert seen["badge"] == ["live", *(["1 silent source"] if self._with("silent") else [])]
         return True
 

@@ -68,7 +68,7 @@ def test_the_console_the_notifications_and_the_api_agree_all_weekend(undisturbed
     end, _ = undisturbed_run
     opened, back = at(SATURDAY.format("19:00")), at(WINTER.format("11:00"))
     steps = end["alarms"][f"web02/DiskFull {opened:.0f}"]["steps"]
-    assert [(each["type"], each["t"]) for each in steps] == [
+    assert [(step["type"], step["t"]) for step in steps] == [
         ("stateinc", opened),
         ("statusinc", opened),
         ("pbhenter", at(SATURDAY.format("22:00"))),
@@ -97,7 +97,7 @@ def test_the_final_state_is_the_same_when_every_engine_is_killed_fifty_times(
             site.crash()
             site.controls.kill_at({})
             site.come_to_rest()
-        fatal = Counter((work, each[1:]) for work in KILLS for each in site.controls.points(work) if each[0] == "!")
+        fatal = Counter((work, point[1:]) for work in KILLS for point in site.controls.points(work) if point[0] == "!")
         sys.stdout.writelines(
             f"{count} killed in a {work}, {where}\n" for (work, where), count in sorted(fatal.items())
         )

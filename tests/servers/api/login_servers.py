@@ -104,7 +104,7 @@ class CasServer(LoginServer):
     def _told(self, user: str) -> str:
         inner = '<cas:authenticationFailure code="INVALID_TICKET">no</cas:authenticationFailure>'
         if user:
-            groups = "".join(f"<cas:memberOf>{escape(each)}</cas:memberOf>" for each in self.groups)
+            groups = "".join(f"<cas:memberOf>{escape(group)}</cas:memberOf>" for group in self.groups)
             inner = (
                 f"<cas:authenticationSuccess><cas:user>{escape(user)}</cas:user>"
                 f"<cas:attributes>{groups}</cas:attributes></cas:authenticationSuccess>"

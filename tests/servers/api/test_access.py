@@ -136,7 +136,7 @@ def test_a_group_action_skips_alarms_outside_the_users_scope(client, site_db, ta
         eventually(lambda: client.get("/api/v1/alarms/lines-in", headers=headers).status_code == 200)
         done = post("lines-in/ack", with_followers=True)["data"]
         assert [each["alarm_id"] for each in done] == ["lines-in", "lines-in1"]
-        assert [each["component"] for each in tap.events()] == ["lines-in", "lines-in1"]
+        assert [event["component"] for event in tap.events()] == ["lines-in", "lines-in1"]
         [task] = post("actions", action="ack", alarm_ids=["lines-out"], with_followers=True)["data"]
         assert (task["alarm_ids"], task["failed"]) == (["lines-out"], 1)
         assert "there is no such alarm" in post("lines-in1/group", cause="lines-out")["detail"]
@@ -150,7 +150,7 @@ def test_a_scoped_user_sees_only_the_events_of_entities_in_their_scope(client, p
         headers = {"X-Canopsis-Authkey": key}
         found = client.get("/api/v1/alarms?limit=1000", headers=headers).json["data"]
         events = client.get("/api/v1/events?limit=1000&from=-1h", headers=headers).json["data"]
-        assert {each["entity_id"] for each in events} == {each["entity_id"] for each in found}
+        assert {event["entity_id"] for event in events} == {each["entity_id"] for each in found}
 
 
 def test_a_role_change_takes_effect_within_moments(web, site_db):

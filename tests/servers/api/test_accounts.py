@@ -85,7 +85,7 @@ def test_a_user_is_created_updated_and_deleted_without_exposing_a_secret(web):
     assert call(web, "DELETE", "users/ann").status == 200
     assert call(web, "GET", "me", cookie=cookie).status == 401
     entries = trail(web, path="/api/v1/users/ann")
-    assert [each["right"] for each in entries] == ["users:delete", "users:update", "users:update"]
+    assert [entry["right"] for entry in entries] == ["users:delete", "users:update", "users:update"]
     assert entries[1]["before"]["mail"] == ""
     assert PASSWORD not in str(entries)
     assert "argon2" not in str(entries)
@@ -219,7 +219,7 @@ class TestSessions:
             body = {"username": name, "password": "wrong wrong"}
             assert web.call("POST", "/api/v1/login", None, body).status == 401
         entries = trail(web, user="tom", right="sessions:create")
-        assert [each["status"] for each in entries] == [401, 200]
+        assert [entry["status"] for entry in entries] == [401, 200]
         assert [each["user"] for each in trail(web, right="sessions:delete")][:1] == ["tom"]
         everything = str(trail(web, limit="1000"))
         assert "by mistake" not in everything

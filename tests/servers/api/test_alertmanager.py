@@ -204,7 +204,7 @@ class TestAmtool:
     def test_a_snooze_can_be_expired(self, web, tmp_path, tap):
         [silence] = amtool(web, tmp_path, "silence", "query")
         amtool(web, tmp_path, "silence", "expire", silence["id"])
-        assert [(each["event_type"], each["component"]) for each in tap.events()] == [("unsnooze", "c")]
+        assert [(event["event_type"], event["component"]) for event in tap.events()] == [("unsnooze", "c")]
 
     def test_a_silence_is_a_window_that_can_be_changed_and_expired(self, web, tmp_path):
         matchers = ("team=ops", "instance=~new.*")
@@ -216,7 +216,7 @@ class TestAmtool:
             amtool(web, tmp_path, "silence", "update", made, "-d", "2h")
             assert web.get(path).json["data"][0]["next"]["stop"] > window["next"]["stop"] + 3000
             [silence] = amtool(web, tmp_path, "silence", "query", *matchers)
-            assert [(each["name"], each["value"]) for each in silence["matchers"]] == [
+            assert [(matcher["name"], matcher["value"]) for matcher in silence["matchers"]] == [
                 ("team", "ops"),
                 ("instance", "new.*"),
             ]

@@ -38,8 +38,8 @@ def engines(web, rabbitmq, mongodb, site_db):
 
 def is_ready(found: dict[str, Any]) -> bool:
     """Return whether both processes are running and every partition has a consumer."""
-    alive = {each["process"] for each in found["engines"] if each["alive"]}
-    return alive == {"cleaner", "worker"} and {0, 1} == {each["partition"] for each in found["partitions"]}
+    alive = {engine["process"] for engine in found["engines"] if engine["alive"]}
+    return alive == {"cleaner", "worker"} and {0, 1} == {partition["partition"] for partition in found["partitions"]}
 
 
 def status(web: Web) -> dict[str, Any]:
@@ -157,7 +157,7 @@ def test_a_bulk_action_reports_the_outcome_for_each_alarm(web, component):
     assert {alarm_of(web, name)["ack"]["author"] for name in names} == {"some-operator"}
     ids = [alarm_of(web, name)["_id"] for name in names[:2]]
     again = web.post("/api/v1/alarms/actions", {"action": "ack", "alarm_ids": [*ids, "not there"]}).json["data"][0]
-    assert {each["reason"] for each in task_of(web, again["task_id"])["failures"]} == {
+    assert {failure["reason"] for failure in task_of(web, again["task_id"])["failures"]} == {
         "some-operator acknowledged it already",
         "there is no such alarm",
     }
@@ -249,9 +249,12 @@ def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
 def test_the_status_lists_the_running_engine_processes_and_their_partitions(web):
     found = status(web)
     assert found["healthy"] is True
-    assert {each["process"] for each in found["engines"] if each["alive"]} == {"cleaner", "worker"}
-    assert {(each["process"], each["partition"]) for each in found["partitions"]} == {("worker", 0), ("worker", 1)}
-    assert {each["name"] for each in found["queues"] if each["exists"]} >= {"Engine_cleaner_events"}
+    assert {engine["process"] for engine in found["engines"] if engine["alive"]} == {"cleaner", "worker"}
+    assert {(partition["process"], partition["partition"]) for partition in found["partitions"]} == {
+        ("worker", 0),
+        ("worker", 1),
+    }
+    assert {queue["name"] for queue in found["queues"] if queue["exists"]} >= {"Engine_cleaner_events"}
 
 
 SEND = "/api/v1/sources/generic/house"

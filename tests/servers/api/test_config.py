@@ -56,7 +56,7 @@ def full(web):
 
 
 def deeds(plan: Plan) -> list[str]:
-    return [f"{each.action} {each.id}" for each in plan.changes]
+    return [f"{change.action} {change.id}" for change in plan.changes]
 
 
 def reasons(plan: Plan) -> dict[str, str]:
@@ -275,9 +275,9 @@ def test_a_scope_limits_the_windows_that_are_seen_and_written(full):
 
     assert [each["id"] for each in ask("GET", "?kind=maintenance-window&format=json")[0]["items"]] == ["paused"]
     (plan,) = ask("POST", "/plan", {"items": [BY_ID["sundays"], WINDOW | {"id": "far"}]})
-    assert [(each["action"], "scope" in each["reason"]) for each in plan["changes"]] == [("refuse", True)] * 2
+    assert [(change["action"], "scope" in change["reason"]) for change in plan["changes"]] == [("refuse", True)] * 2
     (plan,) = ask("POST", "/plan", {"items": [], "kinds": ["maintenance-window"], "prune": True})
-    assert [each["id"] for each in plan["changes"]] == ["paused"]
+    assert [change["id"] for change in plan["changes"]] == ["paused"]
 
 
 def test_apply_rejects_items_of_a_disabled_web_service(tmp_path, rabbitmq, mongodb):
@@ -384,7 +384,7 @@ def test_the_command_names_the_file_of_a_refused_item_and_rules_apply_saves_the_
 def test_the_examples_of_the_manual_can_be_applied(web, tmp_path, monkeypatch):
     blocks = (ROOT / "docs" / "configuration-as-code.md").read_text().split("```yaml\n")
     (tmp_path / "site.yml").write_text(
-        "---\n".join(each.split("```")[0] for each in blocks if each.startswith("kind:"))
+        "---\n".join(block.split("```")[0] for block in blocks if block.startswith("kind:"))
     )
     (tmp_path / "secrets").mkdir()
     (tmp_path / "secrets" / "chat-url").write_text(f"https://chat.invalid/{SECRETS[1]}\n")

@@ -40,7 +40,7 @@ def imported(api, text, query=""):
 
 
 def outcomes(report):
-    return {each["id"]: each["outcome"] for each in report["entities"]}
+    return {entity["id"]: entity["outcome"] for entity in report["entities"]}
 
 
 def shown(api, entity_id):
@@ -181,7 +181,7 @@ def test_a_parent_cycle_is_rejected_in_an_edit_and_in_an_import(api):
 def test_an_export_with_parent_cycles_is_imported_without_the_links_that_close_them(api, db, file_format):
     imported(api, "host,team,parents\na,web,\nb,web,a\nc,web,a\nself,web,\n")
     for host, parents in {"a": ["b"], "self": ["c", "self"]}.items():
-        learned = {"parents": [f"component:{each}" for each in parents]}
+        learned = {"parents": [f"component:{parent}" for parent in parents]}
         db[entities.COLLECTION].update_one({"_id": f"component:{host}"}, {"$set": learned})
     exported = api.call("GET", f"/entity-exports/{file_format}").data
     assert outcomes(imported(api, exported)) == {}
@@ -254,7 +254,10 @@ def test_a_dry_run_shows_what_the_import_then_does(api):
 def test_one_bad_row_blocks_the_import_and_every_bad_row_is_reported(api, monkeypatch):
     monkeypatch.setattr(imports, "BATCH", 1)
     response = send(api, "host,Enabled\na,yes\nb,no\nc,perhaps\na,no\n")
-    assert [each.partition(":")[0] for each in response.json["errors"]] == ["line 4, column Enabled", "line 5, entity"]
+    assert [error.partition(":")[0] for error in response.json["errors"]] == [
+        "line 4, column Enabled",
+        "line 5, entity",
+    ]
     assert (response.status, stored(api)) == (400, [])
 
 
@@ -288,7 +291,9 @@ def test_hosts_that_differ_only_in_case_get_a_warning(api):
     from_events(api, "DB1")
     from_events(api, "SW1")
     text = "host,parents\nweb1,\nWeb1,\ndb1,sw1\n"
-    assert [each.partition(" differ only in case")[0] for each in imported(api, text, "dry_run=true")["warnings"]] == [
+    assert [
+        warning.partition(" differ only in case")[0] for warning in imported(api, text, "dry_run=true")["warnings"]
+    ] == [
         "line 4: the parent sw1 is unknown, so it is created",
         "line 3: Web1 and web1",
         "line 4: db1 and the existing host DB1",

@@ -93,14 +93,14 @@ def engines(web, rabbitmq, mongodb, site_db):
 
 def status(web: Web) -> dict[str, Any]:
     [found] = web.get("/api/v1/status").json["data"]
-    assert found["healthy"] is all(each["severity"] == "warning" for each in found["problems"])
+    assert found["healthy"] is all(problem["severity"] == "warning" for problem in found["problems"])
     assert isinstance(found, dict)
     return found
 
 
 def problems(web: Web) -> dict[str, tuple[str, str]]:
     """Return the severity and text of each problem, by location."""
-    return {each["where"]: (each["severity"], each["what"]) for each in status(web)["problems"]}
+    return {problem["where"]: (problem["severity"], problem["what"]) for problem in status(web)["problems"]}
 
 
 def await_problems(web: Web, is_it: Callable[[dict[str, tuple[str, str]]], bool]):
@@ -118,8 +118,8 @@ def test_a_fully_running_site_is_healthy_and_its_queues_have_consumers(web, engi
     assert engines.running
     found = status(web)
     assert (found["healthy"], found["state"], found["problems"]) == (True, "well", [])
-    assert all(each["consumers"] > 0 for each in found["queues"])
-    assert {each["name"] for each in found["queues"]} >= {"Engine_cleaner_events", "Engine_dead_letters"}
+    assert all(queue["consumers"] > 0 for queue in found["queues"])
+    assert {queue["name"] for queue in found["queues"]} >= {"Engine_cleaner_events", "Engine_dead_letters"}
     eventually(lambda: ready(web) == (200, []))
 
 
@@ -219,7 +219,7 @@ def test_the_status_reports_engines_that_the_broker_denies_access(web, rabbitmq,
 
 
 def _works(web: Web, pid: int) -> bool:
-    return (pid, "running") in [(each.get("pid"), each["state"]) for each in status(web)["engines"]]
+    return (pid, "running") in [(engine.get("pid"), engine["state"]) for engine in status(web)["engines"]]
 
 
 def test_the_status_reports_a_crash_looping_process(web, engines):
@@ -237,7 +237,7 @@ def test_the_status_reports_a_crash_looping_process(web, engines):
 def test_a_frozen_or_dead_process_is_reported_until_its_host_is_removed(web, engines, site_db):
     engines.send("worker", signal.SIGSTOP)
     await_problems(web, lambda found: "process worker" in found)
-    (host,) = (each["host"] for each in status(web)["engines"] if each["process"] == "worker")
+    (host,) = (engine["host"] for engine in status(web)["engines"] if engine["process"] == "worker")
     assert "without shutting down" in problems(web)[f"host {host}"][1]
     engines.send("worker", signal.SIGCONT)
     await_problems(web, lambda found: not found)

@@ -26,7 +26,7 @@ def test_a_heartbeat_accepts_curl_calls_with_and_without_a_body(web, tap):
     url = f"http://{HOST}:{web.port}{PATH}?authkey={key_of('operator')}"
     for words in (["-X", "POST", url], ["-d", "", url], ["-d", "disk full", f"{url}&exit=1"]):
         subprocess.run(["curl", "-fsS", "--noproxy", "*", *words], check=True, capture_output=True, timeout=60)
-    found = [(each["component"], each["state"], each["output"]) for each in tap.events()]
+    found = [(event["component"], event["state"], event["output"]) for event in tap.events()]
     assert found == [*2 * [("heartbeats", 0, "The job ran")], ("heartbeats", 2, "disk full (exit code 1)")]
 
 

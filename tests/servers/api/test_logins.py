@@ -181,7 +181,7 @@ class TestDirectory:
 
 def problems(web: Web) -> set[str]:
     """Return the locations of the problems in the site's status."""
-    return {each["where"] for each in web.get("/api/v1/status").json["data"][0]["problems"]}
+    return {problem["where"] for problem in web.get("/api/v1/status").json["data"][0]["problems"]}
 
 
 @pytest.mark.parametrize("provider", ["cas", "oidc"])

@@ -72,7 +72,7 @@ def test_replacing_a_window_keeps_its_omitted_start_requester_and_comments(site,
 def test_the_oldest_comment_is_dropped_at_the_comment_limit(site):
     put(site, "w", ONCE | {"comments": [{"author": "a", "message": str(each), "t": 1} for each in range(200)]})
     [found] = site.data("POST", f"{PATH}/w/comments", {"message": "last"})
-    assert [each["message"] for each in found["comments"]] == [*map(str, range(1, 200)), "last"]
+    assert [comment["message"] for comment in found["comments"]] == [*map(str, range(1, 200)), "last"]
 
 
 def test_windows_can_be_filtered_and_ordered_by_when_they_run(site):
@@ -123,7 +123,7 @@ def test_a_scope_limits_which_windows_a_user_can_create_preview_and_see(site, co
     put(site, "w", window)
     seen = field is None
     assert ("w" in ids(site, role="web")) is seen
-    assert any(each[0] == "w" for each in periods(site, NOW, NOW + 1, "web")) is seen
+    assert any(period[0] == "w" for period in periods(site, NOW, NOW + 1, "web")) is seen
     assert site.call("GET", f"{PATH}/w", role="web").status == (200 if seen else 404)
 
 
@@ -273,7 +273,7 @@ def test_the_preview_lists_unknown_hosts_and_upcoming_periods_without_saving(sit
     window = NIGHTLY | {"hosts": ["web1", "wbe2", "web3"], "entities": ["resource:web1/dsik"]}
     [found] = site.data("POST", f"{PATH}/preview", window)
     assert found["unknown"] == {"total": 3, "names": ["wbe2", "web3", "resource:web1/dsik"]}
-    assert [(each["stop"] - each["start"]) / 3600 for each in found["periods"]] == [8, 8, 8, 7, 8, 8, 8, 8, 8, 8]
+    assert [(period["stop"] - period["start"]) / 3600 for period in found["periods"]] == [8, 8, 8, 7, 8, 8, 8, 8, 8, 8]
     assert ids(site) == []
 
 

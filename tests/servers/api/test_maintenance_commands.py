@@ -134,7 +134,7 @@ def test_a_calendar_is_imported_changed_exported_and_imported_again(run, site, t
 
 def calendar_of(*events):
     """Blanks separate the lines."""
-    lines = " ".join(f"BEGIN:VEVENT {each} END:VEVENT" for each in events)
+    lines = " ".join(f"BEGIN:VEVENT {event} END:VEVENT" for event in events)
     return f"BEGIN:VCALENDAR {lines} END:VCALENDAR".replace(" ", "\r\n")
 
 

@@ -51,8 +51,8 @@ def test_the_client_secret_of_a_mail_server_is_kept_and_never_shown(web, site_db
         web.call("GET", "/api/v1/mail-servers", "reader"),
         web.call("GET", "/api/v1/audit", "admin"),
     ]
-    assert [each.status for each in responses] == [400, 201, 200, 200, 200]
-    assert "S3CRET" not in str([each.json for each in responses])
+    assert [response.status for response in responses] == [400, 201, 200, 200, 200]
+    assert "S3CRET" not in str([response.json for response in responses])
     assert rules.get(site_db, "mail-server", "microsoft")["oauth_client_secret"] == "S3CRET"
     assert web.call("DELETE", place, "admin").status == 200
 
@@ -70,8 +70,8 @@ def test_the_mail_server_is_set_once_for_the_site(web, site_db):
         web.call("GET", "/api/v1/mail-servers", "reader"),
         web.call("GET", "/api/v1/audit", "admin"),
     ]
-    assert [each.status for each in answers] == [400, 400, 201, 200, 200, 200]
-    assert "S3CRET" not in str([each.json for each in answers])
+    assert [answer.status for answer in answers] == [400, 400, 201, 200, 200, 200]
+    assert "S3CRET" not in str([answer.json for answer in answers])
     assert rules.get(site_db, "mail-server", "default").items() >= {"password": "S3CRET", "port": 587}.items()
     assert web.call("POST", PATH, "admin", rule).status == 201
     assert web.call("DELETE", place, "admin").json["detail"].endswith("First remove it from notification rule m.")

@@ -46,8 +46,8 @@ def site(database, db):
 def apply(site, items, **more):
     """Apply the items, which must succeed, and return the changes."""
     [plan] = site.data("POST", "/config/apply", {"items": items} | more, "admin")
-    assert [each for each in plan["changes"] if each["action"] == "refuse"] == []
-    return [f"{each['action']} {each['id']}" for each in plan["changes"]]
+    assert [change for change in plan["changes"] if change["action"] == "refuse"] == []
+    return [f"{change['action']} {change['id']}" for change in plan["changes"]]
 
 
 def first(site, when="2026-03-25T20:00:00Z"):
@@ -124,7 +124,7 @@ def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
     site.data("PATCH", "/rotas/ops", {"every": "1d"}, "admin")
     site.now += 31 * DAY
     site.data("POST", OVERRIDES, {"contact": "bob", "stop": "2026-06-01T00:00:00Z"})
-    assert [each["contact"] for each in site.data("GET", "/rotas/ops")[0]["overrides"]] == ["bob"]
+    assert [override["contact"] for override in site.data("GET", "/rotas/ops")[0]["overrides"]] == ["bob"]
 
 
 def test_a_cycle_between_contacts_and_rotas_is_rejected(site):
@@ -237,7 +237,7 @@ def test_the_command_exports_shifts_and_imports_them_into_an_empty_rota(run, sit
     file.write_text("\n".join(run("export", "ops")[1]).replace("Bob", "Bobby"))
     code, lines = run("import", "copy", str(file), "--days", "14", "--dry-run")
     assert (code, lines[-1], site.data("GET", "/rotas/copy/overrides")) == (1, "nothing is saved", [])
-    assert any(each.startswith("On call - Bobby - ops | refused") for each in lines)
+    assert any(line.startswith("On call - Bobby - ops | refused") for line in lines)
     for _ in range(2):
         code, lines = run("import", "copy", str(file), "--days", "14", "--name", "Bobby=bob")
         assert (code, lines[-1]) == (0, "shifts saved: 3")
@@ -255,7 +255,7 @@ def test_an_absence_covers_the_shifts_as_first_and_second_in_every_rota(run, sit
 
     def on_call_in(rota, places):
         shifts = site.data("GET", f"/rotas/{rota}/shifts?to={NOW + 20 * DAY:.0f}")
-        return {name for each in shifts for name in each["contacts"][:places]}
+        return {name for shift in shifts for name in shift["contacts"][:places]}
 
     assert run(*away)[0] == 0
     assert (on_call_in("ops", 1), on_call_in("web", 2)) == ({"bob"}, {"bob", "some-operator"})

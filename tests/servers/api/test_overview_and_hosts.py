@@ -71,7 +71,7 @@ def test_problems_are_counted_by_root_cause_with_the_worst_state_of_the_group(we
 
 def test_the_alarm_trend_has_an_entry_for_each_of_24_hours(web):
     hours = web.get(f"{API}/alarm-trend").json["data"]
-    assert (len(hours), sum(each["opened"] for each in hours)) == (24, 4)
+    assert (len(hours), sum(hour["opened"] for hour in hours)) == (24, 4)
 
 
 def test_hosts_that_are_down_come_first(web):
@@ -100,8 +100,11 @@ def test_hosts_are_filtered_sorted_and_paged(web, query, found):
 
 def test_a_timeline_begins_when_the_host_was_first_known(web):
     host, disk = web.get(f"{API}/host-timeline?host=web2&from=-1d").json["data"]
-    assert (host["service"], [each["state"] for each in host["intervals"]]) == (None, [0])
-    assert [(each["start"], each["state"]) for each in disk["intervals"]] == [(NOW - 7200, 0), (NOW - 600, 1)]
+    assert (host["service"], [interval["state"] for interval in host["intervals"]]) == (None, [0])
+    assert [(interval["start"], interval["state"]) for interval in disk["intervals"]] == [
+        (NOW - 7200, 0),
+        (NOW - 600, 1),
+    ]
 
 
 def test_a_scope_hides_other_hosts_and_the_output_of_a_cause_outside_it(web, site_db):

@@ -27,7 +27,7 @@ def site(database, db):
 
 def apply(site, items):
     [plan] = site.data("POST", "/config/apply", {"items": items}, "admin")
-    assert [each for each in plan["changes"] if each["action"] == "refuse"] == []
+    assert [change for change in plan["changes"] if change["action"] == "refuse"] == []
     return plan["changes"]
 
 
@@ -100,7 +100,7 @@ def test_the_first_change_creates_the_contact_from_the_account(site):
     site.data("PATCH", "/users/some-operator", {"mail": "alice@example.org"}, "admin")
     [own] = site.data("GET", "/me/contact")
     assert not own["is_stored"]
-    assert [each["to"] for each in own["choices"]] == ["alice@example.org", "sms", "push:some-operator"]
+    assert [choice["to"] for choice in own["choices"]] == ["alice@example.org", "sms", "push:some-operator"]
 
     site.data("PATCH", "/me/contact", LADDER)
     assert site.data("GET", "/contacts/some-operator")[0]["channels"] == LADDER["channels"]

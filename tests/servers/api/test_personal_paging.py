@@ -36,7 +36,7 @@ def site(db):
 def api(site, database, db, monkeypatch):
     """The API of the site. It hands its events straight to the engines."""
     monkeypatch.setattr(
-        intake, "publish", lambda raws, _backend: site.send(*(each | {"timestamp": site.now} for each in raws))
+        intake, "publish", lambda raws, _backend: site.send(*(raw | {"timestamp": site.now} for raw in raws))
     )
     return Clocked(database, db, site.now)
 

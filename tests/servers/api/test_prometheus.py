@@ -90,7 +90,7 @@ def test_prometheus_scrapes_the_metrics_and_evaluates_the_alert_rules(web, prome
         "mongodb",
         "rabbitmq-server",
     }
-    eventually(lambda: {each["health"] for each in prometheus.rules()} == {"ok"})
+    eventually(lambda: {rule["health"] for rule in prometheus.rules()} == {"ok"})
     assert web.get("/metrics", None).status == 401
 
 
@@ -98,7 +98,7 @@ def test_each_worker_exports_the_response_counts_of_all_workers(web):
     def answered() -> float:
         text = web.get("/metrics").data.decode()
         families = {each.name: each.samples for each in text_string_to_metric_families(text)}
-        return sum(each.value for each in families["canopsis_web_answers"] if each.labels["status"] == "200")
+        return sum(answer.value for answer in families["canopsis_web_answers"] if answer.labels["status"] == "200")
 
     wanted = answered() + ASKED
     for _ in range(ASKED):

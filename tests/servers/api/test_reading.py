@@ -135,7 +135,7 @@ class TestAlarms:
         offered = web.get("/api/v1/openapi.json").json["paths"]
         for path in ("alarms", "events", "entities", "dead-letters"):
             parameters = offered[f"/api/v1/{path}"]["get"]["parameters"]
-            [names] = [each["schema"]["enum"] for each in parameters if each["name"] == "sort"]
+            [names] = [parameter["schema"]["enum"] for parameter in parameters if parameter["name"] == "sort"]
             for name in names:
                 # Some sort orders apply only to one entity's events or to resolved alarms.
                 more = {"events": "&entity_id=component:web1", "alarms": "&show=resolved" * ("resolved" in name)}
@@ -284,18 +284,20 @@ class TestStatus:
         leases.announce(site_db, "worker", "h1", 1, {"pid": 5, "engines": ["alarm"], "partitions": [0, 1]})
         [found] = web.get("/api/v1/status").json["data"]
         assert found["healthy"] is True
-        assert [(each["process"], each["alive"], each["pid"]) for each in found["engines"]] == [("worker", True, 5)]
-        assert [each["partition"] for each in found["partitions"]] == [0, 1]
-        assert {each["name"]: each["reachable"] for each in found["servers"]} == {
+        assert [(engine["process"], engine["alive"], engine["pid"]) for engine in found["engines"]] == [
+            ("worker", True, 5)
+        ]
+        assert [partition["partition"] for partition in found["partitions"]] == [0, 1]
+        assert {server["name"]: server["reachable"] for server in found["servers"]} == {
             "mongodb": True,
             "rabbitmq-server": True,
         }
-        assert all(each["version"] for each in found["servers"])
+        assert all(server["version"] for server in found["servers"])
         assert found["queues"] == []
         leases.note_chain(site_db, {"worker": {"queues": ["Engine_missing.00"], "partitions": 0}})
         [found] = web.get("/api/v1/status").json["data"]
-        assert {each["name"]: each["exists"] for each in found["queues"]} == {"Engine_missing.00": False}
-        assert [each["where"] for each in found["problems"]] == ["queue Engine_missing.00"]
+        assert {queue["name"]: queue["exists"] for queue in found["queues"]} == {"Engine_missing.00": False}
+        assert [problem["where"] for problem in found["problems"]] == ["queue Engine_missing.00"]
         site_db.leases.delete_one({"_id": "chain"})
 
     def test_readyz_returns_200_on_a_working_site(self, web, tap):

@@ -184,7 +184,7 @@ def test_nagios_sends_a_state_as_soft_until_it_is_confirmed(busy, tap, folder):
     (folder / "objects.cfg").write_text(objects + host_is_up.replace("attempts 1", "attempts 4\nretry_interval 2"))
     with running(installed("nagios4", folder / "nagios.cfg")):
         events = events_until(tap, lambda each: each.get("resource") and each["state_type"] == "HARD")
-    assert {each["state_type"] for each in events if each.get("resource")} == {"SOFT", "HARD"}
+    assert {event["state_type"] for event in events if event.get("resource")} == {"SOFT", "HARD"}
 
 
 def test_nagios_sends_acknowledgements_except_those_from_canopsis(busy, tap, folder):
@@ -201,12 +201,12 @@ def test_nagios_sends_acknowledgements_except_those_from_canopsis(busy, tap, fol
     found = []
 
     def have_arrived():
-        found.extend(each for each in tap.events() if each["event_type"] == "ack" and each not in found)
+        found.extend(event for event in tap.events() if event["event_type"] == "ack" and event not in found)
         return {"bob", "eve"} <= {each["author"] for each in found}
 
     with running(installed("nagios4", folder / "nagios.cfg")):
         demand_event(tap, "nagios1")
-        (folder / "nagios.cmd").write_text("".join(f"[{int(time.time())}] {each}\n" for each in commands))
+        (folder / "nagios.cmd").write_text("".join(f"[{int(time.time())}] {command}\n" for command in commands))
         eventually(have_arrived)
     assert {(each["author"], each["resource"], each["output"], each["from_source"]) for each in found} == {
         ("bob", "Disk usage", "its C:\\logs, 95% é", True),
@@ -224,7 +224,7 @@ def test_icinga_sends_hard_states_with_all_lines_also_of_checks_on_an_agent(busy
         for host, service, state in (("db1", "On the agent", 2), ("db1", "On the agent", 0), ("sw1", "", 2)):
             icinga.result(host, service, state)
             events += events_until(tap, bool)
-    assert [(each["component"], each.get("resource"), int(each["state"])) for each in events] == [
+    assert [(event["component"], event.get("resource"), int(event["state"])) for event in events] == [
         ("db1", "On the agent", 2),
         ("db1", "On the agent", 0),
         ("sw1", None, 2),
@@ -255,7 +255,7 @@ def test_the_checkmk_script_asks_for_a_later_attempt_unless_the_event_is_invalid
 def test_the_curl_examples_retry(busy, tap, page, states):
     [script] = pasted(page, busy)
     assert run_script(script[script.index("curl") :]) == 0
-    assert [each["state"] for each in tap.events()] == states
+    assert [event["state"] for event in tap.events()] == states
 
 
 def test_alertmanager_retries_until_a_busy_server_accepts_the_alert(busy, tap, tmp_path):
@@ -304,7 +304,9 @@ def configure_zabbix_opsgenie(zabbix, url):
     [found] = zabbix.call("mediatype.get", {"filter": {"name": "Opsgenie"}, "output": ["mediatypeid", "parameters"]})
     [api] = re.findall(r"`opsgenie_api` \| `(.*?)`", page_for(url, "opsgenie"))
     values = {"opsgenie_api": api, "opsgenie_web": url, "opsgenie_token": key_of("operator")}
-    parameters = [each | {"value": values.get(each["name"], each["value"])} for each in found["parameters"]]
+    parameters = [
+        parameter | {"value": values.get(parameter["name"], parameter["value"])} for parameter in found["parameters"]
+    ]
     zabbix.call("mediatype.update", found | {"parameters": parameters})
     return found["mediatypeid"]
 

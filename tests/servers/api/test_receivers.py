@@ -45,8 +45,8 @@ def test_only_an_admin_changes_a_receiver_and_nobody_reads_its_secret(web, site_
         web.call("GET", PATH, "reader"),
         web.call("GET", "/api/v1/audit", "admin"),
     ]
-    assert [each.status for each in answers] == [403, 400, 400, 201, 200, 200, 400, 403, 404, 200, 200]
-    assert "S3CRET" not in str([each.json for each in answers])
+    assert [answer.status for answer in answers] == [403, 400, 400, 201, 200, 200, 400, 403, 404, 200, 200]
+    assert "S3CRET" not in str([answer.json for answer in answers])
     assert rules.get(site_db, "receiver", "bot")["settings"] == {"token": "1:S3CRET", "chat": -6}
 
 
@@ -74,7 +74,7 @@ def test_a_recipient_referenced_by_a_rule_must_exist_and_cannot_be_deleted(web):
 def test_the_examples_of_the_manual_apply_with_a_rule_that_names_them(web):
     blocks = (ROOT / "docs" / "receivers.md").read_text().split("```yaml\n")[1:]
     rule = json.dumps(RULE | {"kind": "notification-rule", "id": "night", "to": ["ops-chat", "dba-mail", "pager"]})
-    done = send(web, "apply", "\n---\n".join([rule, *(each.split("```")[0] for each in blocks)]))
+    done = send(web, "apply", "\n---\n".join([rule, *(block.split("```")[0] for block in blocks)]))
     assert (done.refused, done.applied) == ([], True)
 
 

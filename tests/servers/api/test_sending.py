@@ -47,7 +47,9 @@ def test_a_manual_send_request_reaches_the_dispatcher(web, send_requests, alarm,
     response = send(web, alarm, receiver)
     assert response.status == 202
     event_id = response.json["data"][0]["event_id"]
-    assert [(each.alarm_id, each.event_id, each.to) for each in send_requests()] == [(alarm, event_id, (receiver,))]
+    assert [(request.alarm_id, request.event_id, request.to) for request in send_requests()] == [
+        (alarm, event_id, (receiver,))
+    ]
 
 
 @pytest.mark.parametrize(
@@ -75,4 +77,4 @@ def test_a_scoped_user_sees_ticket_receivers_but_can_send_only_alarms_in_their_s
     users.save(site_db, User(name="web2", roles=["web2"], authkeys=[key]))
     assert web.get("/api/v1/tracking-receivers", "web2").json["data"] == [{"id": "desk", "notifier": "glpi"}]
     assert [send(web, each, role="web2").status for each in ("a1", "a2")] == [404, 202]
-    assert [each.alarm_id for each in send_requests()] == ["a2"]
+    assert [request.alarm_id for request in send_requests()] == ["a2"]

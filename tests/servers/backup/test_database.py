@@ -30,7 +30,11 @@ def content(db):
     """Return the bytes of every document, the options and the indexes, by collection."""
     raw = db.with_options(codec_options=RAW)
     return {
-        name: (sorted(bytes(each.raw) for each in raw[name].find()), db[name].options(), db[name].index_information())
+        name: (
+            sorted(bytes(document.raw) for document in raw[name].find()),
+            db[name].options(),
+            db[name].index_information(),
+        )
         for name in db.list_collection_names()
         if name != "leases"
     }

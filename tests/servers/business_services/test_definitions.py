@@ -9,7 +9,7 @@ from tests.servers.business_services.shop import SHOP, WEB, Shop, iso
 
 
 def contains(*names):
-    return {"members": [{"business_service": each} for each in names]}
+    return {"members": [{"business_service": name} for name in names]}
 
 
 def apply(web, /, **items):
@@ -65,7 +65,9 @@ def test_a_scoped_user_has_read_only_access_to_the_business_services_in_their_sc
     assert [each["id"] for each in shop.get("/business-services", "scoped")] == ["web"]
     assert [each["business_service"] for each in shop.get("/sla", "scoped")] == ["web"]
     assert [each["business_service"] for each in shop.get("/what-if?host=web1", "scoped")] == ["web"]
-    assert [each["name"] for each in shop.get("/business-services/web/tree", "scoped")[0]["members"]] == ["web1/http"]
+    assert [member["name"] for member in shop.get("/business-services/web/tree", "scoped")[0]["members"]] == [
+        "web1/http"
+    ]
     correction = {"start": iso(shop.now - 2), "stop": iso(shop.now), "reason": "because"}
     assert shop.call("POST", "/business-services/shop/corrections", correction, "scoped").status == 404
     for path in (

@@ -146,7 +146,7 @@ def test_the_tree_shows_the_failing_check_now_and_at_a_past_time(shop):
 
     def members_at(service_id, moment):
         [level] = shop.get(f"/business-services/{service_id}/tree?at={moment}")
-        return [(each["name"], each["state"]) for each in level["members"]]
+        return [(member["name"], member["state"]) for member in level["members"]]
 
     assert members_at("shop", then) == [("web", 2)]
     assert members_at("web", then) == [("web1/http", 2), ("web3/http", 2), ("web2/http", 1)]
@@ -157,7 +157,10 @@ def test_the_tree_shows_the_failing_check_now_and_at_a_past_time(shop):
 def test_the_preview_shows_the_members_and_the_state_and_saves_nothing(shop):
     shop.report(2, "web1/http")
     [preview] = shop.call("POST", "/business-services/preview", WEB | {"needs": "all"}, "reader").json["data"]
-    assert (preview["state"], [each["name"] for each in preview["members"]]) == (2, [f"web{n}/http" for n in (1, 2, 3)])
+    assert (preview["state"], [member["name"] for member in preview["members"]]) == (
+        2,
+        [f"web{n}/http" for n in (1, 2, 3)],
+    )
     assert [each["id"] for each in shop.get("/business-services")] == ["shop", "web"]
 
 
@@ -241,7 +244,7 @@ def test_deleting_a_definition_whose_first_check_is_still_queued_leaves_no_open_
         shop.delete(kind, "brief")
     for events in queued:
         shop.send(*events)
-    assert [each["open"] for each in shop.alarms(f"{kind}s/brief")] == [False]
+    assert [alarm["open"] for alarm in shop.alarms(f"{kind}s/brief")] == [False]
 
 
 def test_no_business_service_changes_are_recorded_while_none_is_defined(store):

@@ -11,7 +11,7 @@ from tests.servers.business_services.shop import SHOP, WEB, iso
 
 def outages(shop, service_id="shop"):
     [report] = shop.get(f"/business-services/{service_id}/sla")
-    return [(each["start"], each["stop"]) for each in report["outages"]]
+    return [(outage["start"], outage["stop"]) for outage in report["outages"]]
 
 
 def send_late_outage(shop, start, stop, name="db1/postgres"):
@@ -148,9 +148,12 @@ def test_the_time_in_which_the_broker_confirms_nothing_has_no_data(shop, blocked
 
 def test_checkpoints_leave_no_events_entities_or_alarms(shop):
     collections = [shop.db[name] for name in (event_log.COLLECTION, "entities", "alarms")]
-    before = [each.count_documents({}) for each in collections]
+    before = [collection.count_documents({}) for collection in collections]
     shop.wait(30)
-    assert (states.known_until(shop.db), [each.count_documents({}) for each in collections]) == (shop.now, before)
+    assert (states.known_until(shop.db), [collection.count_documents({}) for collection in collections]) == (
+        shop.now,
+        before,
+    )
 
 
 def test_late_events_count_at_their_own_times(shop):

@@ -60,7 +60,7 @@ def test_an_alarm_names_only_the_business_services_and_members_in_the_users_scop
     shop.wait(1)
     listed = sorted(shop.get("/alarms", "scoped"), key=lambda each: each["component"])
     for service, member in (listed, [shop.get(f"/alarms/{each['_id']}", "scoped")[0] for each in listed]):
-        assert [each["name"] for each in service["business_service"]["causes"]] == ["web2/http"]
+        assert [cause["name"] for cause in service["business_service"]["causes"]] == ["web2/http"]
         assert (member["followers"]["affected"], member["followers"]["affected_count"]) == (["web"], 2)
     [definition] = shop.get("/business-services", "scoped")
     assert [each["name"] for each in definition["health"]["members"]] == ["web2/http"]

@@ -10,7 +10,7 @@ from tests.support.true_timeline import DATABASE, NEEDS, WEB, TrueTimeline, host
 
 STEP, LENGTH, MAX_DELAY = 10, 700, 120
 SERVICES = [*WEB, DATABASE]
-HOSTS = [host_of(each) for each in SERVICES]
+HOSTS = [host_of(service) for service in SERVICES]
 
 
 def generate(chance, start):
@@ -54,7 +54,7 @@ def play(shop, checks, stops):
     for now in range(int(shop.now), int(shop.now) + LENGTH + MAX_DELAY + STEP, STEP):
         shop.now = now
         stopped = next((part for part, seconds in stops.items() if now in seconds), None)
-        arrived = (each[1:] for each in checks if now - STEP < each[0] <= now)
+        arrived = (check[1:] for check in checks if now - STEP < check[0] <= now)
         queue.extend(shop.event(name, state=state, timestamp=second) for second, name, state in arrived)
         if stopped in (None, "sender"):
             shop.send = process

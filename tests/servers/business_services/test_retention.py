@@ -26,7 +26,7 @@ def sweep(db, now, *, crash_rate=0, **settings):
     running = HistorySweep(failed)
     while effects := running.step(now, StoreContext(db, now)):
         parts = (*effects.write.items(), *effects.afterwards.items())
-        writes = [{collection: [each]} for collection, operations in parts for each in operations]
+        writes = [{collection: [operation]} for collection, operations in parts for operation in operations]
         if writes and dice.random() < crash_rate:
             writes, running = writes[: dice.randrange(len(writes))], HistorySweep(failed)
         for each in writes:
@@ -46,10 +46,10 @@ def outages(web):
     """Outages in June and July, one from June into July, and one from July into August."""
     define(web, "05-10 09:00")
     spans = [("06-10", "06-11"), ("06-30 22:00", "07-01 03:00"), ("07-14", "07-15"), ("07-31", "08-02")]
-    record(web, timeline(*((*each, DOWN) for each in spans), since="05-10 09:00"))
+    record(web, timeline(*((*span, DOWN) for span in spans), since="05-10 09:00"))
     days = [("shop", at(day)) for day in ("06-10", "06-11", "07-01", "07-31")]
     totals = sums.running_totals(web.db, days, history.versions(web.db, None), web.now)
-    write.apply(web.db, {sums.COLLECTION: [sums.insert("shop", each) for each in totals.values()]})
+    write.apply(web.db, {sums.COLLECTION: [sums.insert("shop", total) for total in totals.values()]})
     return web
 
 
@@ -62,10 +62,10 @@ def test_deleting_old_history_keeps_monthly_quarterly_and_yearly_sla_figures(out
     edit = Version(since=at("08-20"), sla=Sla(timezone=later_zone, **OFFICE))
     write.apply(outages.db, {history.VERSIONS: [history.version_write("shop", edit)]})
     periods = ("2026-05", "2026-06", "2026-07", "2026-08", "2026-Q2", "2026-Q3", "2026")
-    before = [figures(outages, each) for each in periods]
+    before = [figures(outages, period) for period in periods]
 
     delete_until_august(outages, crash_rate=crash_rate)
-    assert [figures(outages, each) for each in periods] == before
+    assert [figures(outages, period) for period in periods] == before
     for collection in (history.INTERVALS, sums.COLLECTION):
         assert outages.db[collection].count_documents({"start": {"$gt": at("06-01"), "$lt": at("06-30")}}) == 0
 
@@ -87,7 +87,7 @@ def test_a_corrected_month_keeps_its_revisions(outages):
     correct(outages, "06-10", "06-11")
     delete_until_august(outages)
     revisions = [outages.data("GET", f"/business-services/shop/sla?period=2026-06&revision={n}")[0] for n in (1, 2)]
-    assert [each["seconds"]["down"] for each in revisions] == [DAY + 7200, 7200]
+    assert [revision["seconds"]["down"] for revision in revisions] == [DAY + 7200, 7200]
 
 
 def test_a_retention_that_deletes_history_needs_consent(store):

@@ -62,7 +62,7 @@ def report(web, period="2026-06", **query):
         [listed] = web.data("GET", f"/sla?period={period}")
         assert listed == {name: found[name] for name in listed}
     assert sum(found["seconds"].values()) == found["stop"] - found["start"]
-    assert sum(each["seconds"] for each in found["outages"]) == found["seconds"]["down"]
+    assert sum(outage["seconds"] for outage in found["outages"]) == found["seconds"]["down"]
     return found
 
 
@@ -87,7 +87,7 @@ def test_overlapping_failures_of_two_members_are_one_outage(web, needs, hours, p
     define(web)
     record(web, [transition for _, transition in replay(Graph([shop]), members)])
     found = report(web)
-    assert ([each["seconds"] for each in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
+    assert ([outage["seconds"] for outage in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
 
 
 def test_excluded_maintenance_time_counts_as_neither_uptime_nor_downtime(web):
@@ -106,7 +106,7 @@ def test_excluded_maintenance_time_counts_as_neither_uptime_nor_downtime(web):
 )
 def test_only_service_hours_count(web, holidays, hours, percent):
     found = measured(web, ("06-05 17:00", "06-08 09:00", DOWN), holidays=holidays, **OFFICE)
-    assert ([each["seconds"] for each in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
+    assert ([outage["seconds"] for outage in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
 
 
 @pytest.mark.parametrize(("day", "down", "month", "percent"), [("03-29", 2, 743, 99.731), ("10-25", 4, 745, 99.463)])

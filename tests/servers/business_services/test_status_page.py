@@ -106,7 +106,7 @@ def test_incident_updates_appear_on_the_page_and_in_the_feed(shop):
     assert "some-operator" not in page
     entries = ElementTree.fromstring(read(shop, "/status-page/acme/feed").data).findall("entry", ATOM)
     assert [
-        (each.findtext("title", namespaces=ATOM), each.findtext("content", namespaces=ATOM)) for each in entries
+        (entry.findtext("title", namespaces=ATOM), entry.findtext("content", namespaces=ATOM)) for entry in entries
     ] == [
         ("[Resolved] Checkout fails", "It works again."),
         ("[Investigating] Checkout fails", "We <b>know</b>."),
@@ -216,7 +216,7 @@ def test_the_feed_has_planned_work(shop):
     publish(shop, access="public")
     plan_work(shop, business_services=["shop"])
     titles = ElementTree.fromstring(read(shop, "/status-page/acme/feed").data).findall("entry/title", ATOM)
-    assert [each.text for each in titles] == ["[Planned maintenance] Online store"]
+    assert [title.text for title in titles] == ["[Planned maintenance] Online store"]
 
 
 @pytest.mark.parametrize(
@@ -248,7 +248,7 @@ def test_the_feed_link_works_with_and_without_a_final_slash(shop):
     publish(shop, access="public")
     for path in ("/status-page/acme", "/status-page/acme/"):
         links = re.findall(r'href="([^"]*feed)"', shop.web.client.get(path).text)
-        assert {urljoin(f"/prefix{path}", each) for each in links} == {"/prefix/status-page/acme/feed"}
+        assert {urljoin(f"/prefix{path}", link) for link in links} == {"/prefix/status-page/acme/feed"}
 
 
 def test_the_first_readers_of_a_crowd_all_get_the_page(shop, monkeypatch):
@@ -268,10 +268,10 @@ def test_the_first_readers_of_a_crowd_all_get_the_page(shop, monkeypatch):
     monkeypatch.setattr("canopsis.api.status_pages.public.client_address", note_arrival)
     with ThreadPoolExecutor(crowd) as pool:
         clients = [shop.web.client.application.test_client() for _ in range(crowd)]
-        responses = [pool.submit(each.get, "/status-page/acme") for each in clients]
+        responses = [pool.submit(client.get, "/status-page/acme") for client in clients]
         eventually(lambda: len(arrived) == crowd)
         everybody_is_waiting.set()
-    assert {each.result().status_code for each in responses} == {200}
+    assert {response.result().status_code for response in responses} == {200}
 
 
 def test_an_update_keeps_the_phase_and_the_states_that_it_does_not_name(shop):

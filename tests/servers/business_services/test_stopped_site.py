@@ -95,14 +95,14 @@ def test_no_downtime_counts_as_up_while_parts_of_the_site_are_stopped(tmp_path, 
     with serving(tmp_path, server_pool, broker=rabbitmq, database=mongodb) as site, ExitStack() as stack:
         write_files(site.web.prefix, rabbitmq, mongodb, {"amqp2engines.conf": CHAIN_WITH_SENDER})
         engines = {name: Engine(site.web.prefix, name) for name in ("cleaner", "worker", "sender")}
-        for each in engines.values():
-            stack.callback(each.stop)
+        for engine in engines.values():
+            stack.callback(engine.stop)
         poller = stack.enter_context(polling(site, truth))
         eventually(lambda: site.db.entities.count_documents({"name": {"$in": ["http", "postgres"]}}) == 4, 180)
         # In this zone it is about noon, so no period closes during the test.
         sla = {"timezone": f"Etc/GMT{time.gmtime().tm_hour - 12:+}"}
-        for each in DEFINITIONS:
-            assert site.web.post("/api/v1/business-services", each | {"sla": sla}, "admin").status == 201
+        for definition in DEFINITIONS:
+            assert site.web.post("/api/v1/business-services", definition | {"sla": sla}, "admin").status == 201
         eventually(lambda: len(states.read_states(site.db)) == len(DEFINITIONS) and states.progress(site.db))
         await_processed(site, poller, plan_outage(truth, "db1").stop)
 
@@ -120,8 +120,8 @@ def test_no_downtime_counts_as_up_while_parts_of_the_site_are_stopped(tmp_path, 
 
         await_processed(site, poller, time.time() + 5)
         figures = site.web.get("/api/v1/sla").json["data"]
-        counted = {each["business_service"]: counted_seconds(site.db, each) for each in figures}
-    print({each["business_service"]: each["seconds"] for each in figures})  # noqa: T201 - shown with -s
+        counted = {figure["business_service"]: counted_seconds(site.db, figure) for figure in figures}
+    print({figure["business_service"]: figure["seconds"] for figure in figures})  # noqa: T201 - shown with -s
     assert {name: truth.disagreements(name, counted[name]) for name in NEEDS} == {name: [] for name in NEEDS}
     reported = {second for _, seconds in truth.outages if seconds != poller.lost for second in seconds}
     assert {second for second, category in counted["shop"].items() if category == "down"} == reported

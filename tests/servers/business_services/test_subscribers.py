@@ -109,7 +109,7 @@ def link_in(mail, action):
 
 
 def recipients(mails):
-    return sorted(each["To"] for each in mails)
+    return sorted(mail["To"] for mail in mails)
 
 
 @pytest.fixture
@@ -132,7 +132,7 @@ def test_an_unconfirmed_address_gets_one_mail_after_100_submissions_and_no_updat
             site.deliver()
     site.publish()
     site.deliver()
-    assert [each["Subject"] for each in site.inbox.mails] == ["[Acme] Confirm your subscription"]
+    assert [mail["Subject"] for mail in site.inbox.mails] == ["[Acme] Confirm your subscription"]
 
 
 def test_only_a_pressed_button_confirms_and_only_within_48_hours(site):
@@ -225,7 +225,7 @@ def test_subscribers_wait_while_a_page_is_being_mailed(site):
     assert site.inbox.mails == []
     site.inbox.release.set()
     site.deliver()
-    assert [each["To"] for each in site.inbox.mails] == ["duty@slow.example.org", ANN]
+    assert [mail["To"] for mail in site.inbox.mails] == ["duty@slow.example.org", ANN]
 
 
 @pytest.mark.parametrize(
@@ -248,7 +248,7 @@ def test_a_crash_loses_no_mail_and_repeats_at_most_the_one_being_sent(site, monk
     site.restart()
     site.deliver(after=180)
     assert len(site.inbox.mails) == mail_count
-    assert recipients({each["Message-ID"]: each for each in site.inbox.mails}.values()) == [ANN, BOB]
+    assert recipients({mail["Message-ID"]: mail for mail in site.inbox.mails}.values()) == [ANN, BOB]
 
 
 def test_a_deferred_mailbox_gets_its_mails_in_order_and_bad_ones_stop_nobody(site):
@@ -389,12 +389,12 @@ def test_planned_work_is_announced_moved_and_cancelled_once_each(site):
     assert "Previously: 24 Oct 2037, 22:00" in text_of(moved)
     site.delete("maintenance-window", "secret")
     site.deliver()
-    assert [each["Subject"] for each in site.inbox.mails] == [
+    assert [mail["Subject"] for mail in site.inbox.mails] == [
         "[Acme] Planned maintenance: Store",
         "[Acme] Maintenance changed: Store",
         "[Acme] Maintenance cancelled: Store",
     ]
-    assert not any("secret" in each.as_string() for each in site.inbox.mails)
+    assert not any("secret" in mail.as_string() for mail in site.inbox.mails)
 
 
 def test_the_list_is_for_administrators_has_a_limit_and_is_deleted_with_its_page(site, monkeypatch):

@@ -36,7 +36,7 @@ def send_flips(site, rounds):
     ]
     with closing(Feed(site.broker.settings())) as feed:
         feed.events(events, size=200)
-    return [each["event_id"] for each in events]
+    return [event["event_id"] for event in events]
 
 
 def await_progress(site):

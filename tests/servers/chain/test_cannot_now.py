@@ -41,7 +41,7 @@ def test_a_write_is_retried_after_a_transient_database_error(failing, code):
     writes = {name: [Insert({"_id": "i"}), Upsert("u", {"$set": {"a": 1}}), Delete("i")]}
     assert store.write(writes, lambda: waits.append(said.state)) == []
     store.close()
-    assert [each["_id"] for each in failing[name].find()] == ["u"]
+    assert [document["_id"] for document in failing[name].find()] == ["u"]
     assert waits
     assert f"'code': {code}" in waits[0]
 

@@ -38,12 +38,12 @@ def test_downtime_events_start_and_end_alarm_maintenance_with_two_workers(site, 
     site.chain.add("worker", 2)
     site.await_running(4)
     hosts = [f"host{number}" for number in range(40)]
-    planned = [downtime(each, output="new disk") for each in hosts]
-    feed.events([*(check(each, 2, resource="disk") for each in hosts), *planned, *planned])
+    planned = [downtime(host, output="new disk") for host in hosts]
+    feed.events([*(check(host, 2, resource="disk") for host in hosts), *planned, *planned])
     eventually(lambda: covered() == len(hosts))
-    feed.events([downtime(each, end=0) for each in hosts])
+    feed.events([downtime(host, end=0) for host in hosts])
     eventually(lambda: covered() == 0)
-    assert [each["rev"] for each in windows(site)] == [2] * len(hosts)
+    assert [window["rev"] for window in windows(site)] == [2] * len(hosts)
 
 
 def test_redelivery_repairs_a_crash_before_the_rule_version_is_incremented(site):
@@ -52,18 +52,18 @@ def test_redelivery_repairs_a_crash_before_the_rule_version_is_incremented(site)
     write.apply_guarded(site.db, write.split(processed(site, sent).write)[0], UNFENCED)
     write.apply(site.db, processed(site, sent).write)
     assert len(rules.read_if_changed(site.db, [KIND.name], versions).of_kind[KIND.name]) == 1
-    assert [each["rev"] for each in windows(site)] == [1]
+    assert [window["rev"] for window in windows(site)] == [1]
 
 
 def test_updating_a_downtime_keeps_a_concurrently_added_comment(site):
     sent = downtime("web1", end=4e9)
     write.apply(site.db, processed(site, sent | {"end": 3e9}, sent).write)
-    assert [each["ends"] for each in windows(site)] == [4e9]
+    assert [window["ends"] for window in windows(site)] == [4e9]
     effects = processed(site, sent | {"end": 5e9})
     comments = [{"author": "ann", "message": "begun", "t": 1.0}]
     site.db[rules.COLLECTION].update_one({"kind": KIND.name}, {"$set": {"rule.comments": comments}})
     write.apply(site.db, effects.write)
-    assert [(each["ends"], each["rule"]["comments"]) for each in windows(site)] == [(5e9, comments)]
+    assert [(window["ends"], window["rule"]["comments"]) for window in windows(site)] == [(5e9, comments)]
 
 
 def test_no_window_is_made_for_a_disabled_entity_or_without_a_period(site):

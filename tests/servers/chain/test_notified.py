@@ -52,7 +52,7 @@ def test_an_alarm_is_notified_once_when_it_opens_and_once_when_it_resolves(site,
     eventually(lambda: len(receiver.bodies) == 2)
     feed.events([check("web", 0, event_id="three"), check("db", 0)])
     eventually(lambda: len(receiver.bodies) == 4)
-    told = {(each["rule"], each["component"], *each["happened"]) for each in receiver.bodies}
+    told = {(body["rule"], body["component"], *body["happened"]) for body in receiver.bodies}
     assert told == {
         ("r", "web", "opened"),
         ("r", "web", "resolve"),
@@ -60,7 +60,7 @@ def test_an_alarm_is_notified_once_when_it_opens_and_once_when_it_resolves(site,
         ("minor", "db", "resolve"),
     }
     assert receiver.headers[0].items() >= {"Content-Type": "application/json"}.items()
-    assert any(each.get("X-Key") == "s3cret" for each in receiver.headers)
+    assert any(header.get("X-Key") == "s3cret" for header in receiver.headers)
     eventually(lambda: len(stored(site, state="sent", receipt="200 OK: thank you", attempts=1)) == 4)
     assert logged(site.db, _id="one")[0]["trail"][-1] == {
         "engine": "notification",
@@ -120,7 +120,7 @@ def test_no_notification_is_lost_when_processes_are_killed(site, feed, receiver)
         for process in ("worker", "sender"):
             site.chain.processes[process].kill()
             site.chain.add(process)
-    eventually(lambda: {each["component"] for each in receiver.bodies} == set(names), 200)
+    eventually(lambda: {body["component"] for body in receiver.bodies} == set(names), 200)
     assert len(stored(site)) == 60
 
 
@@ -135,4 +135,4 @@ def test_a_delivery_in_flight_when_its_sender_dies_is_sent_by_the_next_sender(si
     site.chain.processes["sender"].kill()
     site.chain.add("sender")
     eventually(lambda: stored(site, state="sent", attempts=2))
-    assert [each["component"] for each in receiver.bodies] == ["web"]
+    assert [body["component"] for body in receiver.bodies] == ["web"]

@@ -11,7 +11,9 @@ from tests.support.servers import eventually
 
 def test_a_silence_matches_severity_entity_fields_and_tags_and_releases_alarms_that_worsen(site, feed):
     def covered():
-        return {each["component"] for each in site.db[alarms.COLLECTION].find({"maintenance.window": "silence"})}
+        return {
+            document["component"] for document in site.db[alarms.COLLECTION].find({"maintenance.window": "silence"})
+        }
 
     site.start()
     feed.events(

@@ -36,7 +36,7 @@ def test_two_rules_share_one_ticket_an_operator_opens_another_and_resolution_clo
 
         heard = AlarmChange(site.db.alarms.find_one()["_id"], "by-hand", to=("glpi",))
         change_feed.add(site.db, change_feed.insert_entry(change_feed.NOTICES, [heard], "by-hand", time.time()))
-        eventually(lambda: [each[:2] for each in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
+        eventually(lambda: [number[:2] for number in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
 
         feed.events([check("web", 0, resource="disk")])
         eventually(lambda: [each.end for each in (*jira.tickets, *glpi.tickets)] == ["Done", "solved"])

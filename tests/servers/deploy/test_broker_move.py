@@ -89,7 +89,7 @@ def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the
 
         move = move_at(old, prefix)
         eventually(
-            lambda: [each["messages"] for each in rabbitmqctl.list_queues(prefix) if each["name"] == CHAIN] == [30]
+            lambda: [queue["messages"] for queue in rabbitmqctl.list_queues(prefix) if queue["name"] == CHAIN] == [30]
         )
         with ThreadPoolExecutor(1) as pool:
             closed = pool.submit(move.close)
@@ -107,7 +107,7 @@ def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the
         assert move.unpack() == ["put 700 messages into the new cluster"]
         assert move.unpack() == ["put 0 messages into the new cluster"]
         assert bodies(login(new, "pager"), "pages") == list(range(700))
-        assert {each["name"] for each in rabbitmqctl.export_definitions(prefix)["users"]} == {
+        assert {user["name"] for user in rabbitmqctl.export_definitions(prefix)["users"]} == {
             "engines",
             "guest",
             "pager",

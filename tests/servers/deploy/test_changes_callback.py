@@ -70,9 +70,9 @@ def play(project, canopsis, *options):
 
 def test_each_changed_host_is_reported_once_after_its_first_change(project, canopsis):
     assert play(project, canopsis) == ""
-    reports = [msgspec.convert(each, NewChange) for each in canopsis.bodies]
-    assert [each.hosts for each in reports] == [["web1"], ["web2"]]
-    assert {(each.summary, each.author) for each in reports} == {("Ran the playbook deploy.yml", "Ann")}
+    reports = [msgspec.convert(body, NewChange) for body in canopsis.bodies]
+    assert [report.hosts for report in reports] == [["web1"], ["web2"]]
+    assert {(report.summary, report.author) for report in reports} == {("Ran the playbook deploy.yml", "Ann")}
     assert canopsis.headers[0]["X-Canopsis-Authkey"] == "the-key"
 
 
@@ -83,7 +83,7 @@ def test_check_mode_reports_nothing(project, canopsis):
 def test_after_a_failure_the_hosts_are_reported_at_the_end(project, canopsis):
     canopsis.statuses = [503]
     assert play(project, canopsis) == ""
-    assert [each["hosts"] for each in canopsis.bodies] == [["web1", "web2"]]
+    assert [body["hosts"] for body in canopsis.bodies] == [["web1", "web2"]]
 
 
 def test_a_server_that_never_responds_costs_two_attempts_and_a_warning(project, canopsis):

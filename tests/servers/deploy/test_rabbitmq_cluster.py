@@ -261,7 +261,7 @@ def test_the_guest_user_is_removed_and_the_configured_ports_are_used(brokers):
     with pytest.raises(TransportError):
         connect(guest)
     listeners = json.loads(first.ctl("-q", "status", "--formatter", "json"))["listeners"]
-    assert {each["port"] for each in listeners} == {first.port, first.dist_port, first.management}
+    assert {listener["port"] for listener in listeners} == {first.port, first.dist_port, first.management}
     with socket.socket() as elsewhere:
         assert elsewhere.connect_ex(("127.0.0.2", first.management)) == errno.ECONNREFUSED
 

@@ -158,13 +158,13 @@ def watch(site):
 
 def _works(site: Site) -> bool:
     assert all(process.poll() is None for process in site.engines.values())
-    running = [each for each in leases.all_instances(site.db) if each.get("state") == "running"]
+    running = [instance for instance in leases.all_instances(site.db) if instance.get("state") == "running"]
     return {each["process"] for each in running} == set(_ENGINES)
 
 
 def _is_healthy(site: Site) -> bool:
     [found] = site.web.get("/api/v1/status").json["data"]
-    alive = {each["process"] for each in found["engines"] if each["alive"]}
+    alive = {engine["process"] for engine in found["engines"] if engine["alive"]}
     return alive == set(_ENGINES) and len(found["partitions"]) == 4
 
 

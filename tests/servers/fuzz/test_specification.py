@@ -33,7 +33,7 @@ def test_every_response_conforms_to_the_openapi_specification(site, tmp_path, pr
         for call in calls.values():
             call["security"] = [{_SCHEME: []}] if call["security"] else []
             # With one key for all requests each but the first would be refused.
-            call["parameters"] = [each for each in call["parameters"] if each["in"] != "header"]
+            call["parameters"] = [parameter for parameter in call["parameters"] if parameter["in"] != "header"]
     (tmp_path / "openapi.json").write_text(json.dumps(document))
     (tmp_path / "schemathesis.toml").write_text(
         _CONFIG.read_text() + f'\n[auth.openapi.{_SCHEME}]\napi_key = "{key_of("admin")}"\n'

@@ -44,7 +44,7 @@ def forwarding(site, tmp_path, monkeypatch):  # noqa: F811
         spool, stop = MessageSpool(tmp_path, 1 << 30), threading.Event()
         common = {"kind": "syslog", "received": site.now}
         messages = [common | {"id": f"{number:x}", "raw": x, "message": x} for number, x in enumerate(lines)]
-        spool.append([json.dumps(each).encode() for each in messages])
+        spool.append([json.dumps(message).encode() for message in messages])
         with HTTPServer((HOST, 0), Proxy) as proxy:
             proxy.intercept, proxy.accepted, proxy.counters = intercept, [], Counters(tmp_path)
             api = Api(ClientSettings((f"http://{HOST}:{proxy.server_port}",), KEY))

@@ -28,11 +28,11 @@ def gateway_of(icinga, folder, sections=None, **keys):
 
 
 def wait_until_connected(gateway, times=1):
-    eventually(lambda: [each["state"] for each in gateway.events("gateway")].count(0) >= times, 30)
+    eventually(lambda: [event["state"] for event in gateway.events("gateway")].count(0) >= times, 30)
 
 
 def matching(gateway, **wanted):
-    return [each for each in gateway.events("icinga") if wanted.items() <= each.items()]
+    return [event for event in gateway.events("icinga") if wanted.items() <= event.items()]
 
 
 def arrival(gateway, **wanted):

@@ -112,7 +112,7 @@ def mails(gateway):
 
 def expect_subjects(gateway, *subjects):
     eventually(lambda: len(mails(gateway)) >= len(subjects), 20)
-    assert tuple(each["subject"] for each in mails(gateway)) == subjects
+    assert tuple(mail["subject"] for mail in mails(gateway)) == subjects
 
 
 def test_each_new_mail_is_read_once_and_stays_unseen(mailbox, tmp_path):
@@ -133,7 +133,7 @@ def test_each_new_mail_is_read_once_and_stays_unseen(mailbox, tmp_path):
     (gateway.folder / "imap-alerts.json").write_bytes(state)
     with gateway:
         expect_subjects(gateway, "first", "second", "second")
-    first, second, repeated = (each["id"] for each in mails(gateway))
+    first, second, repeated = (mail["id"] for mail in mails(gateway))
     assert first != second == repeated
     assert b"MESSAGES 4 UNSEEN 4" in mailbox.status(ENCODED_FOLDER, "(MESSAGES UNSEEN)")[1][0]
 
@@ -167,7 +167,7 @@ def test_rotated_refresh_token_is_used_until_the_configured_one_changes(mailbox,
     for starts, token in enumerate(("first", "first", "replaced"), 1):
         with gateway_of(mailbox, tmp_path, **provider.keys, client_secret="right", refresh_token=token) as gateway:
             eventually(lambda: len(gateway.events("gateway")) == starts, 20)  # noqa: B023 - it is called in this round
-    assert [each["refresh_token"] for each in provider.forms] == ["first", "second", "replaced"]
+    assert [form["refresh_token"] for form in provider.forms] == ["first", "second", "replaced"]
 
 
 def test_failures_name_the_setting_to_check(mailbox, provider, tmp_path):

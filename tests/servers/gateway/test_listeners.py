@@ -20,7 +20,7 @@ PASSWORD, OTHER_PASSWORD = "maplesyrup", "another-password"
 # MD5 has the shortest key, which AES-192 and AES-256 must extend.
 SECURITY = [
     *((auth, "AES") for auth in AUTH_PROTOCOLS),
-    *(("MD5", each) for each in PRIVACY_PROTOCOLS),
+    *(("MD5", protocol) for protocol in PRIVACY_PROTOCOLS),
     ("SHA", "none"),
 ]
 
@@ -69,7 +69,7 @@ def test_an_enterprise_specific_v1_trap_is_decoded_with_every_value_type(gateway
     given = [("i", "-5"), ("u", "4294967295"), ("a", "10.1.2.3"), ("o", "1.3.6.1.4.1.99999"), ("x", "00 1b 21 ff")]
     arguments = [word for kind, value in (*given, ("s", "température")) for word in ("1.3.6.1.4.1.9.1", kind, value)]
     gateway.snmp("snmptrap", ("-v", "1", "-c", "public"), "1.3.6.1.4.1.9", "0.0.0.0", "6", "42", "4", *arguments)  # noqa: S104
-    values = [each["value"] for each in arrival(gateway, oid="1.3.6.1.4.1.9.0.42", host=HOST)["varbinds"]]
+    values = [varbind["value"] for varbind in arrival(gateway, oid="1.3.6.1.4.1.9.0.42", host=HOST)["varbinds"]]
     assert values == [-5, 4294967295, "10.1.2.3", "1.3.6.1.4.1.99999", "00:1b:21:ff", "température"]
 
 
@@ -84,7 +84,7 @@ def test_snmp_padded_strings_and_opaque_numbers_are_decoded(gateway):
         ("U", "5000000000"): 5_000_000_000,
     }
     gateway.snmp("snmptrap", V2C, "", "1.3.6.1.3.0.9", *(word for each in given for word in ("1.3.6.1.3.1", *each)))
-    assert [each["value"] for each in arrival(gateway, oid="1.3.6.1.3.0.9")["varbinds"]] == [*given.values()]
+    assert [varbind["value"] for varbind in arrival(gateway, oid="1.3.6.1.3.0.9")["varbinds"]] == [*given.values()]
 
 
 @pytest.mark.parametrize(("auth", "privacy"), dict.fromkeys(SECURITY))

@@ -34,7 +34,7 @@ class IncidentSite(PagingSite):
     def publish(self, messages):
         if self.is_broker_down:
             raise TransportError("the broker is down")
-        self.send(*(raw for each in messages for raw in decode(each.body)))
+        self.send(*(raw for message in messages for raw in decode(message.body)))
 
     def call(self, method, path, body=None, role="operator"):
         self.web.now = self.now
@@ -46,7 +46,7 @@ class IncidentSite(PagingSite):
 
     def declare(self, *names, role="operator", **fields):
         """Declare a major incident from the alarms of these hosts, and return its path."""
-        body = {"alarms": [self.alarm(each)["_id"] for each in names]} | fields
+        body = {"alarms": [self.alarm(name)["_id"] for name in names]} | fields
         return f"/incidents/{self.data('POST', '/incidents', body, role)[0]['_id']}"
 
     def labels(self, path, role="operator"):
@@ -55,9 +55,9 @@ class IncidentSite(PagingSite):
     def hosts(self, path, role="operator"):
         """Return the hosts whose alarms an incident has."""
         return [
-            each["name"]
-            for each in self.data("GET", path, role=role)[0]["alarms"]
-            if each["entity_id"].startswith("component:")
+            alarm["name"]
+            for alarm in self.data("GET", path, role=role)[0]["alarms"]
+            if alarm["entity_id"].startswith("component:")
         ]
 
     def review(self, path, role="operator"):

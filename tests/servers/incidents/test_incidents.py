@@ -230,7 +230,7 @@ def test_invalid_input_is_rejected_with_the_name_of_its_field(site):
         "page": ("POST", f"{path}/updates", UPDATE | {"page": "other"}),
         "to": ("POST", f"{path}/roles", {"role": "lead", "to": "ann@example.org"}),
     }
-    assert [site.call(*each).json["field"] for each in requests.values()] == list(requests)
+    assert [site.call(*request).json["field"] for request in requests.values()] == list(requests)
 
 
 def test_a_resolved_incident_names_the_pages_that_still_show_it_as_ongoing(site):

@@ -60,7 +60,7 @@ class RunnerSite(PagingSite):
 
     def add_automatic_runbook(self, *, steps=("fix",), mode="armed", pattern=None, **automatic):
         pattern = pattern or {"resource": "disk", "state": 2}
-        self.save("runbook", "repair", pattern=pattern, steps=[{"job": each} for each in steps], automatic=automatic)
+        self.save("runbook", "repair", pattern=pattern, steps=[{"job": step} for step in steps], automatic=automatic)
         automation.set_arming(self.db, "repair", Arming(mode, "ann", self.now))
 
     def request_job(self, name="web/disk", job="fix", **fields) -> str:

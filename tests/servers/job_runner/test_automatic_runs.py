@@ -88,7 +88,7 @@ def test_a_double_click_and_two_runners_start_one_job(site, webhook, monkeypatch
     runners = [site.runner, JobRunner(RunnerOptions())]
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda each: each.beat(site.now, StoreContext(site.db, site.now)), runners))
-    eventually(lambda: all(each.is_idle for each in runners))
+    eventually(lambda: all(runner.is_idle for runner in runners))
     assert (site.last_run().state, len(webhook.launches)) == ("succeeded", 1)
 
 
@@ -103,8 +103,8 @@ def test_two_runners_keep_to_the_limits_even_if_both_believe_that_they_hold_the_
             list(pool.map(lambda each: each.beat(site.now, StoreContext(site.db, site.now)), runners))
 
     eventually(lambda: beat_both() or automation.read(site.db).mode_of("repair") == "suspended")
-    eventually(lambda: all(each.is_idle for each in runners))
-    hosts = [each["host"] for each in webhook.launches]
+    eventually(lambda: all(runner.is_idle for runner in runners))
+    hosts = [launch["host"] for launch in webhook.launches]
     assert len(hosts) == len(set(hosts)) == 10
 
 
@@ -129,7 +129,7 @@ def test_a_restore_repeats_no_job_that_started_after_the_backup(site, webhook, m
         restored.now = site.now + 1
         fail_and_repair(restored, "new/disk")
         assert restored.last_run("queued/disk").state == "unknown"
-    assert sorted(each["host"] for each in webhook.launches) == ["new", "queued", "unplanned"]
+    assert sorted(launch["host"] for launch in webhook.launches) == ["new", "queued", "unplanned"]
 
 
 @pytest.mark.usefixtures("paging")
@@ -139,7 +139,7 @@ def test_500_alarms_start_10_jobs_suspend_the_runbook_and_are_still_paged(site, 
     names = {f"web{number}/disk" for number in range(500)}
     pages = fail_and_repair(site, *names) + site.run(60, step=10)
     assert len(webhook.launches) == 10
-    assert {page.split()[1] for page in pages} >= names - {f"{each['host']}/disk" for each in webhook.launches}
+    assert {page.split()[1] for page in pages} >= names - {f"{launch['host']}/disk" for launch in webhook.launches}
     pages += site.run(300, step=20)
     assert {page.split()[1] for page in pages} == names
 
@@ -182,7 +182,9 @@ def test_a_runbook_that_is_not_armed_only_records_and_ignores_older_alarms(site,
     site.add_automatic_runbook(mode="dry_run")
     site.start_runner()
     fail_and_repair(site)
-    assert [(each["host"], each["state"]) for each in site.db[runs.COLLECTION].find()] == [("web", "dry_run")]
+    assert [(document["host"], document["state"]) for document in site.db[runs.COLLECTION].find()] == [
+        ("web", "dry_run")
+    ]
     assert webhook.launches == []
 
 
@@ -194,4 +196,4 @@ def test_an_alarm_that_matches_only_later_runs_each_job_with_its_own_key(site, w
     site.now = max(site.now, site.last_run().step.due_at)
     site.finish_jobs()
     run = site.last_run()
-    assert (run.state, [each["key"] for each in webhook.launches]) == ("succeeded", [f"{run.id}-1", f"{run.id}-2"])
+    assert (run.state, [launch["key"] for launch in webhook.launches]) == ("succeeded", [f"{run.id}-1", f"{run.id}-2"])

@@ -91,7 +91,7 @@ def test_the_example_deletes_only_old_rotated_logs(site):
     settings = {"playbook": "examples/free_disk_space.yml"}
     site.save("job", "fix", runner="ansible", settings=settings, variables={"log_folder": str(logs)})
     assert "Files deleted: 1" in site.run_job().output
-    assert sorted(each.name for each in logs.iterdir()) == ["new.log.1", "old.log"]
+    assert sorted(path.name for path in logs.iterdir()) == ["new.log.1", "old.log"]
 
 
 def test_a_playbook_that_cannot_be_loaded_fails_with_the_place_of_the_error(site):

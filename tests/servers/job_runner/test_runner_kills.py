@@ -92,7 +92,7 @@ def test_after_100_kills_no_job_has_started_twice_and_every_run_has_ended(site, 
 
     starts = Counter(file.read_text().split())
     for service, field in ((webhook, "variables"), (awx, "extra_vars"), (rundeck, "options")):
-        starts.update(each[field]["check"] for each in service.launches)
+        starts.update(launch[field]["check"] for launch in service.launches)
     steps = {check: runs.get(site.db, run_id).step for check, run_id in requested.items()}
     outcomes = Counter((step.state, starts[check]) for check, step in steps.items())
     sys.stdout.write(f"runs by (result, starts): {dict(outcomes)}\n")

@@ -117,7 +117,7 @@ def site(mongodb, store, web_servers):
 
 
 def names_in(rows):
-    return sorted(each["untrusted_name"] for each in rows)
+    return sorted(row["untrusted_name"] for row in rows)
 
 
 @pytest.mark.parametrize(("mode", "version"), [("auto", VERSION), ("legacy", "2025-11-25")])
@@ -263,7 +263,7 @@ def test_with_10000_alarms_results_stay_within_32_kib_and_pages_skip_nothing(sit
     found, page = [], {"has_more": True, "next_cursor": 0}
     while page["has_more"]:
         page = assistant.ask("search_alarms", query="to:1050", limit=100, cursor=page["next_cursor"])
-        found += [each["alarm_id"] for each in page["rows"]]
+        found += [row["alarm_id"] for row in page["rows"]]
     assert found == [f"a{n}" for n in reversed(range(50))]
     assert assistant.largest_response <= 32 << 10
 
@@ -322,7 +322,7 @@ def test_each_protocol_fault_gets_its_code(site):
         (post_raw("{"), 400, -32700),
         (post_raw("[]"), 400, -32600),
     ]
-    assert [(each.status_code, each.json["error"]["code"]) for each, *_ in faults] == [each[1:] for each in faults]
+    assert [(each.status_code, each.json["error"]["code"]) for each, *_ in faults] == [fault[1:] for fault in faults]
     versions = {"supported": [VERSION, "2025-11-25", "2025-06-18", "2025-03-26"], "requested": "2099-01-01"}
     assert site.post(version="2099-01-01").json["error"]["data"] == versions
     assert [site.web.client.open("/mcp", method=each).status_code for each in ("GET", "DELETE")] == [405, 405]
@@ -365,6 +365,6 @@ def test_a_repeated_acknowledgement_leaves_one_step_by_the_user_of_the_key(site)
     assert [acknowledge(), acknowledge()] == ["accepted", "accepted"]
     site.process_queue()
     assert (acknowledge(), site.queued) == ("already_acknowledged", [])
-    assert [each["author"] for each in site.alarm("web-sw")["steps"] if each["type"] == "ack"] == ["some-operator"]
-    entries = {(each["user"], each["via"], each["path"]) for each in site.db.audit.find()}
+    assert [step["author"] for step in site.alarm("web-sw")["steps"] if step["type"] == "ack"] == ["some-operator"]
+    entries = {(document["user"], document["via"], document["path"]) for document in site.db.audit.find()}
     assert entries == {("some-operator", "mcp", f"/api/v1/alarms/{site.switch}/ack")}

@@ -54,7 +54,7 @@ def test_each_message_type_is_displayed_with_its_link(kind, service):
             service.seen, service.links = [], []
             assert KEY not in send(kind, sent, service.settings())
             assert [each for each in wanted if each not in service.shown] == [], sort
-            assert [each.replace("%28", "(").replace("%29", ")") for each in service.links] == [LINK][: len(sent.link)]
+            assert [link.replace("%28", "(").replace("%29", ")") for link in service.links] == [LINK][: len(sent.link)]
 
 
 @of()
@@ -108,7 +108,7 @@ def test_an_unconfirmed_delivery_is_retried(kind, service):
         ScriptedResponse(200, "<html>Log in</html>"),
     ]
     errors = [failure(kind, PROBLEM, service.settings()) for _ in range(3)]
-    assert [(each.again, each.after) for each in errors] == [(True, 30), (True, 0), (True, 0)]
+    assert [(error.again, error.after) for error in errors] == [(True, 30), (True, 0), (True, 0)]
     assert "check url" in str(errors[2])
 
 

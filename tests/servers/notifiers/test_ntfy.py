@@ -98,7 +98,7 @@ def test_a_critical_alarm_has_top_priority_and_its_resolution_a_low_one(ntfy):
 def test_a_page_has_a_button_that_acknowledges_with_one_tap(ntfy):
     send("ntfy", PAGE, ntfy.settings("buttons"))
     actions = ntfy.latest("buttons")["actions"]
-    assert [(each["label"], each["action"], each.get("method"), each["url"]) for each in actions] == [
+    assert [(action["label"], action["action"], action.get("method"), action["url"]) for action in actions] == [
         ("Acknowledge", "http", "POST", ACK_LINK),
         ("Snooze", "view", None, ACK_LINK),
         ("Runbook", "view", None, RUNBOOK),
@@ -110,7 +110,7 @@ def test_password_login_works_and_bad_credentials_fail(ntfy):
     send("ntfy", PROBLEM, nobody | {"user": "canopsis", "password": PASSWORD})
     assert ntfy.latest("locked")["click"] == LINK
     errors = [failure("ntfy", PROBLEM, each) for each in (nobody, nobody | {"user": "canopsis", "password": "wrong"})]
-    assert [(str(each)[:3], each.again) for each in errors] == [("403", False), ("401", False)]
+    assert [(str(error)[:3], error.again) for error in errors] == [("403", False), ("401", False)]
 
 
 def test_a_rate_limited_delivery_is_retried(tmp_path):

@@ -76,14 +76,14 @@ def test_the_ticket_url_points_to_its_web_page(system, page):
 def test_a_creation_whose_answer_is_lost_makes_no_second_ticket(system, first):
     system.lost = 1
     assert failure(system, first).again
-    assert [send(system, first).ticket.number] == [each.number for each in system.tickets]
+    assert [send(system, first).ticket.number] == [ticket.number for ticket in system.tickets]
 
 
 def test_resolution_closes_a_ticket_whose_creation_response_was_lost(system):
     system.lost = 1
     failure(system, PROBLEM)
     send(system, END)
-    assert [bool(each.end) for each in system.tickets] == [True]
+    assert [bool(ticket.end) for ticket in system.tickets] == [True]
 
 
 def test_a_resolution_alone_creates_no_ticket(system):
@@ -98,7 +98,7 @@ def test_a_test_message_leaves_no_open_ticket_even_when_repeated(system):
     system.lost = 1
     failure(system, TEST)
     assert send(system, TEST).receipt.startswith(f"made and closed {system.tickets[0].number}")
-    assert [bool(each.end) for each in system.tickets] == [True]
+    assert [bool(ticket.end) for ticket in system.tickets] == [True]
 
 
 def test_markup_in_alarm_output_is_escaped_in_the_ticket(system):
@@ -308,7 +308,7 @@ class TestServiceNow:
     def test_a_critical_alarm_has_high_impact_from_the_start_or_once_it_turns_critical(self, system):
         send(system, message(alarm_id="a2"))
         send(system, WARNING)
-        assert [each.fields.get("impact") for each in system.tickets] == ["1", "3"]
+        assert [ticket.fields.get("impact") for ticket in system.tickets] == ["1", "3"]
         send(system, WORSE)
         assert system.tickets[1].fields["impact"] == "1"
 

@@ -65,7 +65,7 @@ def backup(run, *options):
 
 def content(db):
     raw = db.with_options(codec_options=RAW)
-    found = {name: sorted(bytes(each.raw) for each in raw[name].find()) for name in db.list_collection_names()}
+    found = {name: sorted(bytes(document.raw) for document in raw[name].find()) for name in db.list_collection_names()}
     return {name: documents for name, documents in found.items() if documents and name not in OWN}
 
 

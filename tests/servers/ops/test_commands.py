@@ -228,7 +228,7 @@ def test_commands_report_a_stopped_web_server_with_a_remedy(full_site):
 def doctor_faults(site: Site) -> list[dict]:
     """Return the doctor's findings without the warnings, which other tests can leave behind."""
     findings = site.json("main", "doctor", fine=(0, 1, 3))["findings"]
-    return [each for each in findings if each["severity"] != "warning"]
+    return [finding for finding in findings if finding["severity"] != "warning"]
 
 
 @contextmanager

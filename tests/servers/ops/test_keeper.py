@@ -29,7 +29,7 @@ def back(host: Host, old: int) -> bool:
     if not daemon.answers(host.prefix) or host.supervisord() == old:
         return False
     pids = host.pids()
-    return pids.keys() == SERVICES and all(len(each) == 1 for each in pids.values()) and is_done(host)
+    return pids.keys() == SERVICES and all(len(pid) == 1 for pid in pids.values()) and is_done(host)
 
 
 def is_done(host: Host) -> bool:

@@ -42,7 +42,7 @@ class ReportingSite(PagingSite):
         while True:
             effects = self._reports.beat(self.now, StoreContext(self.db, self.now))
             parts = (*effects.write.items(), *effects.afterwards.items())
-            writes = [{collection: [each]} for collection, operations in parts for each in operations]
+            writes = [{collection: [operation]} for collection, operations in parts for operation in operations]
             if not writes and not effects.more:
                 return
             applied = dies_after(writes) if dies_after and writes else None

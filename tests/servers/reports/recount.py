@@ -22,7 +22,7 @@ def all_alarms(db):
 
 
 def summary(durations):
-    ordered = sorted(round(each) for each in durations)
+    ordered = sorted(round(duration) for duration in durations)
     if not ordered:
         return {"count": 0, "median": None, "p90": None, "mean": None}
     median, p90 = (round(ordered[ceil(len(ordered) * share) - 1], 0) for share in (0.5, 0.9))
@@ -67,7 +67,9 @@ class Recount:
             and not all(step.get("muted") for step in each["steps"])
             and (belongs(each) or each["_id"] in causes)
         ]
-        sent = [each | {"alert": json.loads(each["alert"])} for each in db.notifications.find({"state": "sent"})]
+        sent = [
+            document | {"alert": json.loads(document["alert"])} for document in db.notifications.find({"state": "sent"})
+        ]
         self.pages = [
             each
             for each in sorted(sent, key=lambda each: each["sent"])
@@ -75,32 +77,38 @@ class Recount:
         ]
 
     def figures(self):
-        acks = [_first(each, "ack") - each["created"] for each in self.incidents if _first(each, "ack")]
+        acks = [_first(incident, "ack") - incident["created"] for incident in self.incidents if _first(incident, "ack")]
         return {
             "alarms": len(self.alarms),
             "incidents": len(self.incidents),
             "pages": len(self.pages),
             "healed_untouched": sum(map(_is_healed, self.alarms)),
-            "never_acknowledged": sum(1 for each in self.incidents if _ended(each) and not _first(each, "ack")),
-            "ongoing": sum(1 for each in self.incidents if not _ended(each)),
+            "never_acknowledged": sum(
+                1 for incident in self.incidents if _ended(incident) and not _first(incident, "ack")
+            ),
+            "ongoing": sum(1 for incident in self.incidents if not _ended(incident)),
             "time_to_acknowledge": summary(acks),
             "time_to_recover": summary(_recovered(x) - x["created"] for x in self.incidents if not x["state"]),
         }
 
     def days(self):
-        return Counter(str(datetime.fromtimestamp(each["created"], self.zone).date()) for each in self.incidents)
+        return Counter(
+            str(datetime.fromtimestamp(incident["created"], self.zone).date()) for incident in self.incidents
+        )
 
     def longest(self, now):
         critical = [
-            each for each in self.incidents if any(x["type"] == "stateinc" and x["value"] == 2 for x in each["steps"])
+            incident
+            for incident in self.incidents
+            if any(x["type"] == "stateinc" and x["value"] == 2 for x in incident["steps"])
         ]
         ranked = sorted(critical, key=lambda each: (each["created"] - (_ended(each) or now), each["_id"]))
         return [(each["_id"], each["created"], _ended(each)) for each in ranked[:10]]
 
     def noisiest(self):
-        alarms = Counter(each["entity_id"] for each in self.alarms)
-        healed = Counter(each["entity_id"] for each in self.alarms if _is_healed(each))
-        pages = Counter(each["entity_id"] for each in self.pages)
+        alarms = Counter(alarm["entity_id"] for alarm in self.alarms)
+        healed = Counter(alarm["entity_id"] for alarm in self.alarms if _is_healed(alarm))
+        pages = Counter(page["entity_id"] for page in self.pages)
         ranked = sorted(alarms, key=lambda name: (-alarms[name], name))
         return [(name, alarms[name], healed[name], pages[name]) for name in ranked[:10]]
 

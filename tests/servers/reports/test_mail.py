@@ -18,7 +18,7 @@ UNTIL_MONDAY = 2 * DAY + 2 * HOUR
 
 
 def queued(site):
-    return [each["subject"] for each in site.db[notifications.COLLECTION].find(sort=[("created", 1)])]
+    return [document["subject"] for document in site.db[notifications.COLLECTION].find(sort=[("created", 1)])]
 
 
 @pytest.fixture
@@ -71,7 +71,9 @@ def test_a_requested_report_arrives_with_its_files_and_a_link(scheduled, inbox):
     assert mail["To"] == "lead@example.org"
     assert "Problèmes\u00a0: 1\r\n" in mail.get_body().get_content()
     assert "https://canopsis.example.org/console?screen=reports&period=2037-W43" in mail.get_body().get_content()
-    files = {each.get_filename(): each.get_payload(decode=True)[:4] for each in mail.iter_attachments()}
+    files = {
+        attachment.get_filename(): attachment.get_payload(decode=True)[:4] for attachment in mail.iter_attachments()
+    }
     assert files == {"report-2037-W43.pdf": b"%PDF", "report-2037-W43.csv": "\ufeffs".encode()}
 
     [listed] = site.get("/notifications?rule=report:monday").json["data"]

@@ -50,7 +50,7 @@ def test_a_digest_counts_as_one_page_in_the_report(site):
     site.db[notifications.COLLECTION].update_one({"_id": digest.id}, {"$set": sent})
     site.catch_up()
     report = site.report(TODAY)
-    assert (report["current"]["pages"], [each["pages"] for each in report["noisiest_checks"]]) == (1, [1, 1, 1])
+    assert (report["current"]["pages"], [check["pages"] for check in report["noisiest_checks"]]) == (1, [1, 1, 1])
     assert site.people(TODAY)["ann"]["pages"] == 1
 
 
@@ -74,7 +74,7 @@ def test_a_role_with_a_scope_reads_only_the_report_of_its_team(site):
     assert [site.get(path, "lead").status for path in denied] == [403] * 4
 
     # The outage is that of another team's switch.
-    assert [each["name"] for each in site.report(f"{TODAY}&team=web")["longest_outages"]] == ["sw"]
+    assert [outage["name"] for outage in site.report(f"{TODAY}&team=web")["longest_outages"]] == ["sw"]
     own = json.loads(site.get(f"/report/export?{TODAY}&team=web&format=json", "lead").data)
     assert (own["current"]["incidents"], own["longest_outages"]) == (1, [])
 

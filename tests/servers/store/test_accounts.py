@@ -130,7 +130,7 @@ def test_views_are_limited_per_user_and_deleted_with_the_user(store, monkeypatch
         views.put(store, view("third"), "bob", None)
     assert views.put(store, view("mine", title="again"), "bob", None) is not None
     users.change(store, "bob", lambda _user: None)
-    assert [each["_id"] for each in store.views.find()] == ["ours"]
+    assert [document["_id"] for document in store.views.find()] == ["ours"]
 
 
 def test_sessions_can_be_listed_and_ended(store):

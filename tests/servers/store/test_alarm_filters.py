@@ -139,7 +139,7 @@ def test_groups_report_their_count_worst_state_and_unhandled_alarms(store):
 def test_the_group_list_is_paginated(store):
     asked = ({"limit": 2}, {"start": 2}, {"limit": 0}, {"team": "none"})
     pages = [groups.listing(store, read_object(groups.GroupQuery, each | {"by": "team"}, 0.0)) for each in asked]
-    assert [(each.total, len(each.data), each.next) for each in pages] == [
+    assert [(page.total, len(page.data), page.next) for page in pages] == [
         (3, 2, 2),
         (3, 1, None),
         (3, 0, None),

@@ -34,4 +34,4 @@ def test_a_sent_notification_stays_sent_when_its_event_is_redelivered(site):
     site.check(2, event_id="e1")
     site.db[notifications.COLLECTION].update_many({}, {"$set": {"state": "sent"}})
     site.check(2, event_id="e1")
-    assert [each["state"] for each in site.db[notifications.COLLECTION].find()] == ["sent"]
+    assert [document["state"] for document in site.db[notifications.COLLECTION].find()] == ["sent"]

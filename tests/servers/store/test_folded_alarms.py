@@ -100,8 +100,8 @@ def test_paging_by_group_size_lists_each_row_once(store):
     pages = [alarms.listing(store, query_of(sort="-followers", limit=1))]
     while pages[-1].next:
         pages.append(alarms.listing(store, query_of(sort="-followers", limit=1, after=pages[-1].next)))
-    assert "".join(ids(each.data) for each in pages) == "SHxiNf"
-    assert {(each.total, each.counts["alarms"]) for each in pages} == {(6, 10)}
+    assert "".join(ids(page.data) for page in pages) == "SHxiNf"
+    assert {(page.total, page.counts["alarms"]) for page in pages} == {(6, 10)}
 
 
 def test_a_root_cause_counts_once_with_the_worst_state_of_its_grouped_alarms(store):

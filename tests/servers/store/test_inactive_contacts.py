@@ -69,6 +69,8 @@ def test_only_the_contacts_of_the_deleted_user_are_inactive_and_an_edit_does_not
 
 def test_the_inactive_contact_warning_ends_when_nothing_references_the_contact(site):
     disable(site.db, "ann")
-    assert [(each.id, each.state) for each in inactive_contacts.find_in_use(site.db, site.now)] == [("ann", "disabled")]
+    assert [(document.id, document.state) for document in inactive_contacts.find_in_use(site.db, site.now)] == [
+        ("ann", "disabled")
+    ]
     site.save("rota", "ops", members=["bob"], start="2020-01-06T09:00:00Z")
     assert inactive_contacts.find_in_use(site.db, site.now) == []

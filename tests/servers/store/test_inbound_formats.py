@@ -56,7 +56,7 @@ class Site(Clockwork):
 
     def logged(self):
         groups = (group for segment in self.db[event_log.COLLECTION].find() for group in segments.groups(segment))
-        return [each for group in groups for each in group.events]
+        return [event for group in groups for event in group.events]
 
     def states(self):
         return {f"{x['component']}/{x['resource']}": x["state"] for x in self.db.alarms.find({"open": True})}
@@ -260,7 +260,7 @@ def test_opsgenie_repeats_updates_and_notes_reach_the_same_alarm(site):
         site.request(f"/v2/alerts/a/{action}?identifierType=alias", json={"note": "Seen"})
     alarm = site.alarm("db1/Slow")
     assert (site.states(), alarm["output"], alarm["long_output"]) == ({"db1/Slow": 2}, "Stuck", "Since noon")
-    assert [each["type"] for each in alarm["steps"]][-3:] == ["ack", "ackremove", "comment"]
+    assert [step["type"] for step in alarm["steps"]][-3:] == ["ack", "ackremove", "comment"]
 
 
 def zabbix_alert(event_id, host):
@@ -344,7 +344,7 @@ def test_a_zabbix_recovery_can_arrive_at_another_web_server_than_its_problem(sit
 
 def polled(site, *changes, key=KEY):
     envelope = {"kind": "zabbix", "id": "1", "received": site.now - 600, "server": "z1"}
-    return site.request("/api/v1/sources/gateway/gw1", key=key, json=[envelope | each for each in changes])
+    return site.request("/api/v1/sources/gateway/gw1", key=key, json=[envelope | change for change in changes])
 
 
 def test_polled_and_pushed_zabbix_problems_update_the_same_alarm(site):
@@ -377,12 +377,12 @@ def test_an_imported_zabbix_service_selects_its_member_problems_by_their_tags(si
     [converted] = site.web.data("POST", "/business-services/convert", {"files": files}, "admin")
     events = [problem(1) | {"tags": tags}, problem(2) | {"name": "Other", "tags": tags[:1]}]
     if is_polled:
-        polled(site, *({"event": each} for each in events))
+        polled(site, *({"event": event} for event in events))
     else:
         site.zabbix(*events)
     definition = {"members": converted["items"][0]["members"]}
     [preview] = site.web.data("POST", "/business-services/preview", definition, "admin")
-    assert [each["name"] for each in preview["members"]] == ["db1/Log error"]
+    assert [member["name"] for member in preview["members"]] == ["db1/Log error"]
 
 
 def test_polled_zabbix_problem_that_is_rejected_does_not_block_the_spool(site):

@@ -46,8 +46,8 @@ def test_the_timeline_of_a_grouped_alarm_is_that_of_its_root_cause(site):
     assert lines[5].endswith(", after 5m")
     rows = [line.split(" | ", 1)[1] for line in lines if line.startswith("| 2")]
     # A delivery has the time of the real clock, and so no fixed place among the others.
-    assert [each.split(" | ")[1] for each in rows if each.startswith("Notified")] == ["ann@example.org"]
-    assert [each for each in rows if not each.startswith("Notified")] == [
+    assert [row.split(" | ")[1] for row in rows if row.startswith("Notified")] == ["ann@example.org"]
+    assert [row for row in rows if not row.startswith("Notified")] == [
         r"Critical | icinga.poller1 | PING \<b\>lost\</b\> \| 100 % again |",
         "The first follower begins |  | web1 |",
         "Acknowledged | ann | on my way |",

@@ -90,7 +90,7 @@ def test_the_in_memory_filter_matches_the_same_alarms_as_the_database(store):
             alarms.compile_matcher(query),
             alarms.compile_immutable_matcher(query),
         )
-        seen = [each for each in documents if within is None or within.holds(each["entity_id"])]
+        seen = [document for document in documents if within is None or within.holds(document["entity_id"])]
         found = {each["_id"] for each in seen if meets(each)}
         assert found == set(alarms.matching_ids(store, query, 1000)), query
         assert found <= {each["_id"] for each in seen if may_meet(each)}, query

@@ -58,16 +58,16 @@ def test_a_scope_contains_the_entities_whose_alarms_the_same_search_finds(store)
             {"$expr": scope_expression(scope, "$_id")},
             *(restrict_to_scope(each, {}, scope) for each in lists),
         ):
-            assert {each["_id"] for each in store.entities.find(condition)} == wanted, text
+            assert {document["_id"] for document in store.entities.find(condition)} == wanted, text
 
 
 def test_a_scope_may_have_thousands_of_hosts_with_any_names(store):
     chance = random.Random(2015)
     names = sorted({"".join(chance.choices("ab.é(-|", k=chance.randint(1, 40))) for _ in range(6000)})
     chosen = Selection(frozenset(), Members(frozenset(names[::2] + names[1::4])))
-    store.metric_names.insert_many({"_id": {"e": id_of(each, "disk"), "m": each}} for each in names)
+    store.metric_names.insert_many({"_id": {"e": id_of(name, "disk"), "m": name}} for name in names)
     condition = restrict_to_scope(metrics.MetricQuery.LIST, {}, Scope((frozenset({chosen}),)))
-    assert {each["_id"]["m"] for each in store.metric_names.find(condition)} == chosen.members.hosts
+    assert {document["_id"]["m"] for document in store.metric_names.find(condition)} == chosen.members.hosts
 
 
 @pytest.fixture

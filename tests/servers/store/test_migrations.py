@@ -239,7 +239,7 @@ def test_migration_expires_alarms_with_outdated_alert_ids_within_a_day(db):
         }
         db.alarms.insert_one(own | facts)
     assert migrations.ensure(db)[0].startswith("step 7: ")
-    found = {each["_id"]: each for each in db.alarms.find({"alerts": {"$exists": True}})}
+    found = {document["_id"]: document for document in db.alarms.find({"alerts": {"$exists": True}})}
     assert set(found) == {"burning", "snoozed"}
     [alert] = found["burning"]["alerts"]
     assert alert == {"fingerprint": "", "state": 2, "output": "it burns", "ends": found["burning"]["wake_at"]}

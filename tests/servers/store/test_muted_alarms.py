@@ -110,7 +110,7 @@ def test_flapping_is_found_across_alarms_and_restarts(site):
         site.check(0)
         site.wait(120)
         site.restart()
-    assert [(each["open"], each["status"]) for each in site.alarms()] == [(False, 0), (False, 0), (True, 3)]
+    assert [(alarm["open"], alarm["status"]) for alarm in site.alarms()] == [(False, 0), (False, 0), (True, 3)]
     assert site.notified_changes() == ["opened stateinc", "resolve"] * 2 + ["opened stateinc flapping"]
     site.wait(HOUR)
     site.wait(60)

@@ -75,7 +75,7 @@ FILTERS = {
 }
 
 PARAMETERS = {
-    path: {each["name"]: each["schema"] for each in operations["get"]["parameters"]}
+    path: {parameter["name"]: parameter["schema"] for parameter in operations["get"]["parameters"]}
     for path, operations in DOCUMENT["paths"].items()
     if path.startswith("/api/v1/") and "get" in operations
 }

@@ -43,9 +43,9 @@ def test_an_alarm_has_the_changes_of_its_host_parents_and_business_services_from
     report(site, "prices", -30, business_services=["shop"])
     report(site, "deployment", -5, hosts=["web1", "web2"])
     report(site, "another host", -5, hosts=["web2"])
-    shown = [(each["name"], each["summary"]) for each in changes_of_alarm(site)]
+    shown = [(change["name"], change["summary"]) for change in changes_of_alarm(site)]
     assert shown == [("web1", "deployment"), ("Shop", "prices"), ("switch", "firmware")]
-    assert [each["summary"] for each in changes_of_alarm(site, "scoped")] == ["deployment"]
+    assert [change["summary"] for change in changes_of_alarm(site, "scoped")] == ["deployment"]
 
 
 def test_an_old_warning_that_becomes_critical_also_has_the_changes_before_that(site):
@@ -54,7 +54,7 @@ def test_an_old_warning_that_becomes_critical_also_has_the_changes_before_that(s
     site.web.now = site.now
     for summary, minutes in (("reported late", 10), ("unrelated", 300), ("made it worse", 590)):
         report(site, summary, minutes, hosts=["web1"])
-    assert [each["summary"] for each in changes_of_alarm(site)] == ["made it worse", "reported late"]
+    assert [change["summary"] for change in changes_of_alarm(site)] == ["made it worse", "reported late"]
 
 
 def test_a_repeated_report_is_stored_once_and_a_mistake_can_be_deleted(site):
@@ -88,7 +88,7 @@ def test_a_pagerduty_change_names_a_host_or_a_business_service(site):
     for source, timestamp in (("shop", "2037-10-23T21:50:00.000+0000"), ("web1", "yesterday")):
         payload = {"summary": "Deployed", "source": source, "timestamp": timestamp}
         site.request("/v2/change/enqueue", key="", json={"routing_key": KEY, "payload": payload, "links": links})
-    shown = [(each["name"], each["t"], each["url"]) for each in changes_of_alarm(site)]
+    shown = [(change["name"], change["t"], change["url"]) for change in changes_of_alarm(site)]
     assert shown == [("web1", START, "https://ci.test/7"), ("Shop", START - 10 * MINUTE, "https://ci.test/7")]
 
 

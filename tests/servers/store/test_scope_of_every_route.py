@@ -135,7 +135,7 @@ class Site(Clockwork):
         for method, path, operation in OPERATIONS:
             if method != "GET" and not operation["x-right"].endswith(":read"):
                 continue
-            names = [each["name"] for each in operation["parameters"] if each["in"] == "query"]
+            names = [parameter["name"] for parameter in operation["parameters"] if parameter["in"] == "query"]
             queries = ["", *(urlencode({name: value}) for name in names for value in ids.get(name, ()))]
             for url, query in itertools.product(urls_of(path, ids), queries):
                 for body in [None] if method == "GET" else bodies.get(path, [{}]):
@@ -165,9 +165,9 @@ class Site(Clockwork):
             is_error = response.json["result"]["isError"] if request.url == "/mcp" else response.status_code >= 400
             sent = request.url + json.dumps(request.body) if is_error else ""
             found |= {
-                (request.url, each)
-                for each in secrets
-                if each in response.data.decode(errors="replace") and each not in sent
+                (request.url, secret)
+                for secret in secrets
+                if secret in response.data.decode(errors="replace") and secret not in sent
             }
         return found
 
@@ -237,8 +237,8 @@ def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
 
 
 def test_no_mcp_tool_acts_on_an_alarm_outside_the_users_scope(site):
-    results = [site.ask(each, "scoped").text for each in site.tool_calls([FOREIGN_HOST], read_only=False)]
-    assert {"there is no alarm" in each for each in results} == {True}
+    results = [site.ask(call, "scoped").text for call in site.tool_calls([FOREIGN_HOST], read_only=False)]
+    assert {"there is no alarm" in result for result in results} == {True}
 
 
 def test_a_scoped_user_still_sees_their_own_grouped_alarms_and_the_delivery_outcome(site):

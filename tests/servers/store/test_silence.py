@@ -71,7 +71,7 @@ def test_the_first_matching_rule_fires_once_per_period_of_silence(site):
     site.check(0, "web")
     site.wait(61)
     site.wait(330)
-    assert [(each["open"], each["status"]) for each in site.alarms("web")] == [(False, 0), (True, 5)]
+    assert [(alarm["open"], alarm["status"]) for alarm in site.alarms("web")] == [(False, 0), (True, 5)]
 
 
 def test_any_event_from_a_silent_source_ends_its_alarm(site):

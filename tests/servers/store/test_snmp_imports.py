@@ -26,9 +26,9 @@ def converted(site, file_format, *contents):
 
 
 def save(site, documents):
-    for each in documents:
-        body = {name: value for name, value in each.items() if name != "kind"}
-        site.web.data("PUT", f"/{each['kind']}s/{each['id']}", body, "admin")
+    for document in documents:
+        body = {name: value for name, value in document.items() if name != "kind"}
+        site.web.data("PUT", f"/{document['kind']}s/{document['id']}", body, "admin")
 
 
 def send(site, oid, values):
@@ -51,7 +51,7 @@ def test_an_oversized_mib_import_warns_and_still_yields_a_usable_oid_name_table(
     variables = (f"{'v' * 120}{number} OBJECT-TYPE ::= {{ products 7 {number} }}\n" for number in range(55_000))
     big = f"BIG-MIB DEFINITIONS ::= BEGIN\n{''.join(variables)}END"
     [found] = converted(site, "mib", big, SMI, MIB).json["data"]
-    assert ["too large to be applied" in each for each in found["problems"]] == [True]
+    assert ["too large to be applied" in problem for problem in found["problems"]] == [True]
     site.web.data("POST", "/config/apply", {"items": found["items"]}, "admin")
     send(site, f"{ACME}.0.1", {})
     assert [each["message"] for each in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]

@@ -160,12 +160,14 @@ def test_two_simultaneous_causes_give_two_rows_and_two_messages_despite_engine_r
         site.restart()
         site.run(1)
     assert site.lines() == {"sw-par-01": 120, "sw-par-02": 96}
-    assert [each[:36] for each in site.messages()] == [f"pager: [critical] {name} is down;" for name in SWITCHES[:2]]
+    assert [message[:36] for message in site.messages()] == [
+        f"pager: [critical] {name} is down;" for name in SWITCHES[:2]
+    ]
     site.checks(0, one)
     site.run(1)
     site.wait(60)
     assert site.lines() == {"sw-par-02": 96}
-    assert [each[:27] for each in site.messages()] == ["pager: [resolved] sw-par-01"]
+    assert [message[:27] for message in site.messages()] == ["pager: [resolved] sw-par-01"]
 
 
 def test_each_affected_team_is_notified_once_of_another_teams_root_cause(site):
@@ -192,7 +194,7 @@ def test_a_group_action_is_notified_once_and_an_action_on_one_member_separately(
         site.act("snooze", name, with_cause=name != "web", duration=10)
     site.run(1)
     site.wait(10)
-    assert [each.rpartition(": ")[2] for each in site.messages()] == ["snooze", "unsnooze"]
+    assert [message.rpartition(": ")[2] for message in site.messages()] == ["snooze", "unsnooze"]
     site.act("assign", "web/disk", assignee="bob")
     site.run(1)
     assert site.messages() == ["pager: [critical] web/disk: assign"]
@@ -479,7 +481,7 @@ def test_followers_that_have_recovered_are_not_escalated(outage, monkeypatch, by
         sender.forget_beat()
         outage.beats["dispatcher"] = sender.beat
     outage.run(20)
-    assert [each for each in outage.messages() if each.startswith("boss")] == []
+    assert [message for message in outage.messages() if message.startswith("boss")] == []
 
 
 @pytest.mark.parametrize("sender_is_down", [False, True])

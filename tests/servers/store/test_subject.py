@@ -35,7 +35,7 @@ def find(store):
     """Return a function that gives the ids of the alarms and of the events that a view's parameters find."""
     apply(store, EventStore().process(Batch(EVENTS), StoreContext(store, NOW)).write)
     store.alarms.insert_many(
-        msgspec.to_builtins(open_alarm(each, NOW).alarm) | {"_id": each.event_id} for each in EVENTS[:-1]
+        msgspec.to_builtins(open_alarm(event, NOW).alarm) | {"_id": event.event_id} for event in EVENTS[:-1]
     )
 
     def found(view, scope=None):
@@ -47,7 +47,7 @@ def find(store):
 
 
 def by_rule(wanted):
-    return "".join(each.event_id for each in EVENTS if pattern.compile(wanted)(each))
+    return "".join(event.event_id for event in EVENTS if pattern.compile(wanted)(event))
 
 
 @pytest.mark.parametrize(("name", "ids"), [("par-*", "abe"), ("*-web", "ad"), ("*db.1", "b"), ("par-web", "a")])

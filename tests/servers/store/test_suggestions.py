@@ -33,8 +33,8 @@ class Site(Clockwork):
         return self.web.data("GET", "/suggestions", role="reader")[0]
 
     def accept(self, suggestion):
-        for each in suggestion["requests"]:
-            self.web.data(each["method"], each["path"], each["body"], "admin")
+        for request in suggestion["requests"]:
+            self.web.data(request["method"], request["path"], request["body"], "admin")
         self.wait(1)
 
 
@@ -53,7 +53,7 @@ def test_an_accepted_parent_suggestion_groups_the_next_failure_and_is_not_repeat
     site.accept(found)
     site.fail("sw1", "web1", seconds=HOUR)
     assert site.alarm("web1")["cause"]["name"] == "sw1"
-    assert [each["kind"] for each in site.found()["suggestions"]] == []
+    assert [suggestion["kind"] for suggestion in site.found()["suggestions"]] == []
 
 
 def test_a_delay_suggestion_counts_saved_pages_and_its_rejection_is_remembered(site):

@@ -60,19 +60,19 @@ def test_tickets_of_two_receivers_are_recorded_and_closed_independently(store, h
         send(store, hook, PROBLEM, name)
     assert len({each["event_id"] for each in beat(store)}) == 2
     send(store, hook, LAST, "network")
-    assert [each.end for each in hook.tickets] == ["", "closed"]
+    assert [ticket.end for ticket in hook.tickets] == ["", "closed"]
 
 
 def test_later_messages_find_the_ticket_even_if_the_alarm_lacks_its_number(store, hook):
     for sent in (PROBLEM, ACK, LAST):
         send(store, hook, sent)
-    assert [(len(each.texts), each.end) for each in hook.tickets] == [(3, "closed")]
+    assert [(len(ticket.texts), ticket.end) for ticket in hook.tickets] == [(3, "closed")]
 
 
 def test_a_duplicate_message_adds_no_ticket_comment(store, hook):
     for sent in (PROBLEM, PROBLEM, ACK, ACK, LAST, LAST):
         send(store, hook, sent)
-    assert [len(each.texts) for each in hook.tickets] == [3]
+    assert [len(ticket.texts) for ticket in hook.tickets] == [3]
 
 
 def test_a_message_retried_after_resolution_opens_no_ticket(store, hook):

@@ -44,10 +44,10 @@ def marked(site):
 )
 def test_the_unnotified_filter_selects_the_same_alarms_in_lists_streams_and_bulk_actions(store, parameters, expected):
     query = read_object(alarms.AlarmQuery, parameters, 0.0)
-    names = {each["_id"]: each["component"] for each in store.alarms.find()}
+    names = {document["_id"]: document["component"] for document in store.alarms.find()}
     assert {each["component"] for each in alarms.listing(store, query).data} == expected
     assert {each["component"] for each in filter(alarms.compile_matcher(query), store.alarms.find())} == expected
-    assert {names[each] for each in alarms.matching_ids(store, query, 10)} == expected
+    assert {names[matching_id] for matching_id in alarms.matching_ids(store, query, 10)} == expected
 
 
 @pytest.mark.usefixtures("marked")

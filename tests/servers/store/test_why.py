@@ -255,7 +255,7 @@ def test_a_live_stream_rejects_the_problem_state_filter():
 def test_a_long_notification_history_keeps_its_first_and_last_entries(store):
     alert = {"alarm_id": "a", "entity_id": "x"}
     rows = [notifications.build_insert("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
-    store[notifications.COLLECTION].insert_many([each.document for each in rows])
+    store[notifications.COLLECTION].insert_many([row.document for row in rows])
     found, is_cut = about_alarm.deliveries(store, "a")
     assert ([each.t - START for each in found], is_cut) == ([*range(25), *range(175, 200)], True)
 

@@ -35,8 +35,8 @@ def test_an_acknowledgement_and_its_removal_are_each_queued_once_for_write_back(
         site.act("ack")
         end()
         messages = site.take()
-        assert [each.happened[0] for each in messages] == ["ack", "ackremove"]
-        assert not any(needs_attention(each.alert, each.happened, NO_CONTEXT) for each in messages)
+        assert [message.happened[0] for message in messages] == ["ack", "ackremove"]
+        assert not any(needs_attention(message.alert, message.happened, NO_CONTEXT) for message in messages)
     site.wait(3600)
     assert (site.alarm()["open"], queued(site)) == (False, [])
 
@@ -78,9 +78,9 @@ def test_a_recurring_window_schedules_a_downtime_before_each_period_and_removes_
     site.wait(1000)
     assert downtimes(site) == []
     site.wait(3600)
-    assert [(each["start"], each["entities"]) for each in downtimes(site)] == [(first["start"], [])]
+    assert [(downtime["start"], downtime["entities"]) for downtime in downtimes(site)] == [(first["start"], [])]
     site.wait(86_400 - 4000)
-    assert [each["start"] for each in downtimes(site)] == [first["start"] + 86_400]
+    assert [downtime["start"] for downtime in downtimes(site)] == [first["start"] + 86_400]
 
 
 def test_a_changed_or_deleted_window_is_sent_again(site):
@@ -89,7 +89,7 @@ def test_a_changed_or_deleted_window_is_sent_again(site):
     site.save(WINDOW, "work", hosts=["web"], **times)
     site.save(WINDOW, "work", entities=["component:web"], **times)
     site.delete(WINDOW, "work")
-    found = [(len(each["entities"]), each["hosts"]) for each in downtimes(site)]
+    found = [(len(downtime["entities"]), downtime["hosts"]) for downtime in downtimes(site)]
     assert found == [(2, ["web"]), (1, []), (0, [])]
 
 

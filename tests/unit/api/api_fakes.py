@@ -312,7 +312,7 @@ class Api:
         return answer
 
     def _schema_violations(self, rule: str, method: str, answer: Response) -> list[str]:
-        [path] = {each.shown_path for each in self.endpoints if each.path == rule}
+        [path] = {endpoint.shown_path for endpoint in self.endpoints if endpoint.path == rule}
         documented = self.document["paths"][path].get(method.lower(), {"responses": {}})["responses"]
         found = documented.get(str(answer.status_code))
         if found is None or ("content" in found) is not bool(answer.data):

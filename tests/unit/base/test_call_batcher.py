@@ -122,5 +122,5 @@ def test_a_batched_function_gives_each_caller_its_own_outcome(numbers, outcomes,
         futures = [pool.submit(batched, number) for number in numbers]
         assert wait.until(lambda: batched._batcher.waiting == len(numbers), 10)
         all_waiting.set()
-    assert [type(each.exception()) if each.exception() else each.result() for each in futures] == outcomes
+    assert [type(future.exception()) if future.exception() else future.result() for future in futures] == outcomes
     assert len(calls) - 1 == batches

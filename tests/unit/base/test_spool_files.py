@@ -17,4 +17,4 @@ def test_the_gateway_reads_the_file_of_an_earlier_release_first(tmp_path):
     (tmp_path / "00000000000000000007-2.json").write_text("[1,2]")
     MessageSpool(tmp_path, 1 << 20).append([b"3"])
     files = MessageSpool(tmp_path, 1 << 20).oldest(max_messages=10, max_bytes=1 << 20, timeout=0)
-    assert [(each.messages, each.path.read_text()) for each in files] == [(2, "[1,2]"), (1, "[3]")]
+    assert [(file.messages, file.path.read_text()) for file in files] == [(2, "[1,2]"), (1, "[3]")]

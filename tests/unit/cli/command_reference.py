@@ -72,7 +72,7 @@ def render() -> str:
 def _section(name: str, parser: argparse.ArgumentParser) -> Iterator[str]:
     yield f"## {name}"
     yield _sentence(parser.description)
-    subparsers = next((each for each in parser._actions if isinstance(each, argparse._SubParsersAction)), None)
+    subparsers = next((action for action in parser._actions if isinstance(action, argparse._SubParsersAction)), None)
     if subparsers:
         yield f"Usage: `{name} VERB [OPTION…]`"
         yield from _verb_tables(subparsers)
@@ -88,7 +88,7 @@ def _section(name: str, parser: argparse.ArgumentParser) -> Iterator[str]:
 def _verb_tables(subparsers: argparse._SubParsersAction) -> Iterator[str]:
     """Yield a table of the verbs, and one of their arguments in which a shared argument has a single row."""
     # A verb without help is left out here, as it is in --help.
-    summaries = {each.dest: each.help for each in subparsers._choices_actions}
+    summaries = {action.dest: action.help for action in subparsers._choices_actions}
     verb_rows = []
     verbs_by_argument = defaultdict(list)
     for verb, summary in summaries.items():

@@ -48,7 +48,7 @@ class TestUser:
         made = database["admin"]
         assert (made.roles, made.enabled) == (["admin"], True)
         assert verify(made.password, "correct horse")
-        assert [(each.id, each.sha256) for each in made.authkeys] == [("main", digest(KEY))]
+        assert [(authkey.id, authkey.sha256) for authkey in made.authkeys] == [("main", digest(KEY))]
         assert user.main(argv) == 0
         assert json.loads(capsys.readouterr().out)["changed"] is False
         assert database["admin"] == made
@@ -188,14 +188,14 @@ class TestKey:
         assert keys.main(["make", "bob", "--name", "laptop"]) == 0
         key = capsys.readouterr().out.strip()
         assert len(key) > 40
-        assert [(each.id, each.sha256) for each in database["bob"].authkeys] == [("laptop", digest(key))]
+        assert [(authkey.id, authkey.sha256) for authkey in database["bob"].authkeys] == [("laptop", digest(key))]
         keys.main(["make", "bob", "--json"])
         printed = json.loads(capsys.readouterr().out)
         assert (printed["user"], printed["name"]) == ("bob", "main")
         for changed in (True, False):
             keys.main(["revoke", "bob", "--name", "laptop", "--json"])
             assert json.loads(capsys.readouterr().out) == {"user": "bob", "changed": changed}
-        assert [each.id for each in database["bob"].authkeys] == ["main"]
+        assert [authkey.id for authkey in database["bob"].authkeys] == ["main"]
 
     def test_key_lifetime_can_be_given_in_weeks(self, database):
         database["bob"] = User(name="bob", roles=["operator"])

@@ -37,7 +37,7 @@ def test_json_output_expands_a_shared_business_service_under_every_parent(api, c
     serve(api, SHOP)
     assert main(["business-services", "tree", "shop", "--json"]) == 0
     database = CRITICAL | {"name": "db", "business_service": "db", "tree": CRITICAL | {"members": [], "total": 0}}
-    assert [each["tree"]["members"] for each in json.loads(capsys.readouterr().out)["members"]] == [[database]] * 2
+    assert [member["tree"]["members"] for member in json.loads(capsys.readouterr().out)["members"]] == [[database]] * 2
     assert len(api.asked) == len(SHOP)
 
 

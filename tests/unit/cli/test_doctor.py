@@ -44,7 +44,7 @@ def host(api, monkeypatch):
 
 
 def set_api_problems(api, *problems):
-    reported = [dict(zip(("severity", "where", "what", "todo"), each, strict=False)) for each in problems]
+    reported = [dict(zip(("severity", "where", "what", "todo"), problem, strict=False)) for problem in problems]
     api.answer([SITE | {"problems": reported}])
 
 
@@ -89,7 +89,7 @@ def test_minor_local_fault_is_not_treated_as_the_cause_of_an_outage(api, host, c
     set_api_problems(
         api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart")
     )
-    found = [(each["severity"], each["command"]) for each in findings(capsys, 3)]
+    found = [(finding["severity"], finding["command"]) for finding in findings(capsys, 3)]
     assert found == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
 
 
@@ -97,7 +97,7 @@ def test_full_disk_and_invalid_config_are_listed_first_and_once(prefix, host, ca
     prefix.log.mkdir(parents=True)
     host.free, host.states["webserver"] = 0, "BACKOFF"
     change(prefix, "client.conf", "[api]", "[api]\ntimeout = soon")
-    found = [each["where"] for each in findings(capsys, 1)]
+    found = [finding["where"] for finding in findings(capsys, 1)]
     assert found == [f"the disk of {prefix.log}", "etc/client.conf [api] timeout", "webserver"]
 
 
@@ -105,7 +105,7 @@ def test_full_disk_and_invalid_config_are_listed_first_and_once(prefix, host, ca
 def test_config_errors_that_prevent_a_status_check_are_reported(prefix, capsys):
     write(prefix, "hypcontrol.conf", "nonsense")
     write(prefix, "engines/worker.conf", "nonsense")
-    assert [each["where"] for each in findings(capsys, 1)] == ["etc/hypcontrol.conf", "program files"]
+    assert [finding["where"] for finding in findings(capsys, 1)] == ["etc/hypcontrol.conf", "program files"]
 
 
 @pytest.mark.usefixtures("host")
@@ -119,7 +119,7 @@ def test_servers_are_checked_directly_when_the_api_is_unavailable(api, monkeypat
     api.refuse(503, "not now")
     monkeypatch.setattr(checks, "_database", refuse(StoreError("no primary")))
     monkeypatch.setattr(checks, "_broker", refuse(TransportError("Connection refused")))
-    assert [(each["where"], each["what"].rpartition(": ")[2]) for each in findings(capsys, 3)] == [
+    assert [(finding["where"], finding["what"].rpartition(": ")[2]) for finding in findings(capsys, 3)] == [
         ("mongodb", "no primary"),
         ("rabbitmq-server", "Connection refused"),
         ("the API", "not now"),
@@ -129,7 +129,7 @@ def test_servers_are_checked_directly_when_the_api_is_unavailable(api, monkeypat
 def test_hung_supervisord_gets_a_kill_and_restart_suggestion(host, monkeypatch, capsys):
     host.states = dict.fromkeys(NAMES, "UNKNOWN")
     monkeypatch.setattr(daemon, "unresponsive_pid", lambda _prefix: 77)
-    assert [each["command"] for each in findings(capsys, 1)] == ["kill -9 77 && hypcontrol start"]
+    assert [finding["command"] for finding in findings(capsys, 1)] == ["kill -9 77 && hypcontrol start"]
 
 
 @pytest.mark.usefixtures("host")
@@ -139,13 +139,15 @@ def test_running_but_unresponsive_program_is_reported(prefix, monkeypatch, capsy
     running = [Program("webstream", "webstream", "RUNNING", start=0, now=age)]
     monkeypatch.setattr(checks.Supervisor, "programs", lambda _self: running)
     monkeypatch.setattr(checks, "probe_of", lambda *_program: lambda: "timed out")
-    assert [(each["severity"], each["command"]) for each in findings(capsys, 1)] == [expected]
+    assert [(finding["severity"], finding["command"]) for finding in findings(capsys, 1)] == [expected]
 
 
 @pytest.mark.usefixtures("host")
 def test_resource_forecast_is_reported_as_a_warning(api, capsys):
     api.answer([SITE | {"forecasts": [{"host": "db9", "kind": "memory", "name": "", "left": 0, "state": "critical"}]}])
-    assert [(each["where"], each["what"]) for each in findings(capsys, 0)] == [("host db9", "the memory has run out")]
+    assert [(finding["where"], finding["what"]) for finding in findings(capsys, 0)] == [
+        ("host db9", "the memory has run out")
+    ]
 
 
 @pytest.mark.usefixtures("host")

@@ -140,7 +140,7 @@ def test_certificate_expiry_is_forecast_when_tls_is_enabled(prefix):
     write(prefix, "ssl/ca.pem", certificate("other", "other", -5) + certificate("root", "root", 400))
     assert list(certificates.limits(prefix, NOW)) == []
     change(prefix, "client.conf", "[api]", f"[api]\nca_file = {prefix.etc('ssl/ca.pem')}")
-    found = [(each.name, each.left / DAY) for each in certificates.limits(prefix, NOW)]
+    found = [(limit.name, limit.left / DAY) for limit in certificates.limits(prefix, NOW)]
     assert found == [("etc/ssl/host.pem", 9), ("etc/ssl/ca.pem", 400)]
     assert next(certificates.limits(prefix, NOW + 10 * DAY)).left == 0
 

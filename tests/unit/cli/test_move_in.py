@@ -133,7 +133,7 @@ def layer(users=USERS, **fields: Any) -> dict[str, Any]:
         "end": None,
         "rotation_virtual_start": day(0),
         "rotation_turn_length_seconds": 604_800,
-        "users": [{"user": {"id": each}} for each in users],
+        "users": [{"user": {"id": user}} for user in users],
     } | fields
 
 
@@ -147,8 +147,8 @@ def pagerduty(layers, shifts, overrides=()) -> dict[str, Any]:
         return [{"user": {"id": user}, "start": start, "end": end} for user, start, end in periods]
 
     users = [
-        {"id": each, "name": each.title(), "email": f"{each}@example.org", "teams": [{"id": "T", "summary": "Network"}]}
-        for each in USERS
+        {"id": user, "name": user.title(), "email": f"{user}@example.org", "teams": [{"id": "T", "summary": "Network"}]}
+        for user in USERS
     ]
     users[0]["contact_methods"] = [
         {"type": "email_contact_method", "address": "ann@home.example"},
@@ -172,7 +172,7 @@ def pagerduty(layers, shifts, overrides=()) -> dict[str, Any]:
     ]
     policy = {"name": "Main", "teams": [{"id": "T"}], "num_loops": 2, "escalation_rules": rules}
     return {
-        "/users": [{"users": [each], "more": each is not users[-1]} for each in users],
+        "/users": [{"users": [user], "more": user is not users[-1]} for user in users],
         "/schedules": {"schedules": [{"id": "S", "time_zone": "Europe/Paris"}]},
         "/schedules/S": lambda query: {"schedule": schedule} if query.get("time_zone") == ["Europe/Paris"] else 400,
         "/schedules/S/overrides": {"overrides": entries(overrides)},
@@ -336,11 +336,11 @@ def opsgenie(rotation, shifts) -> dict[str, Any]:
             "recipient": {"type": kind, "id": recipient},
         }
 
-    users = [{"id": each, "username": f"{each}@example.org", "fullName": each.title()} for each in USERS]
+    users = [{"id": user, "username": f"{user}@example.org", "fullName": user.title()} for user in USERS]
     rotation = {
         "id": "R",
         "startDate": day(0),
-        "participants": [{"type": "user", "id": each} for each in USERS],
+        "participants": [{"type": "user", "id": user} for user in USERS],
     } | rotation
     periods = [
         {"startDate": start, "endDate": end, "recipient": {"type": "user", "id": user}} for user, start, end in shifts
@@ -351,8 +351,8 @@ def opsgenie(rotation, shifts) -> dict[str, Any]:
     ]
     steps = [step(2, "schedule", "S"), step(5, "schedule", "S", "next"), step(15, "team", "T", "all")]
     contacts = {"data": [{"method": "voice", "to": "33-612345678", "status": {"enabled": True}}]}
-    return {f"/v2/users/{each}/contacts": contacts for each in USERS} | {
-        "/v2/users": [{"data": [each], "paging": {} if each is users[-1] else {"next": "unused"}} for each in users],
+    return {f"/v2/users/{user}/contacts": contacts for user in USERS} | {
+        "/v2/users": [{"data": [user], "paging": {} if user is users[-1] else {"next": "unused"}} for user in users],
         "/v2/teams": {"data": [{"id": "T"}]},
         "/v2/teams/T": {"data": {"id": "T", "name": "Network", "members": [{"user": {"id": "bob"}}]}},
         "/v2/schedules": {"data": schedules},
@@ -403,7 +403,7 @@ def test_daily_hours_may_cross_midnight(run):
 
 
 def grafana(rolling_users, shifts) -> dict[str, Any]:
-    users = [{"id": each, "username": each, "email": f"{each}@example.org", "teams": ["T"]} for each in USERS]
+    users = [{"id": user, "username": user, "email": f"{user}@example.org", "teams": ["T"]} for user in USERS]
     users.append({"id": "admin", "username": "admin", "email": ""})
     rotation = {"id": "R", "type": "rolling_users", "start": "2027-03-01T09:00:00", "duration": 604_800}
     rotation |= {"frequency": "weekly", "rolling_users": rolling_users, "start_rotation_from_user_index": 1}
@@ -425,7 +425,7 @@ def grafana(rolling_users, shifts) -> dict[str, Any]:
         ],
         "on_call_shifts/": [rotation, override],
         "escalation_chains/": [{"id": "C", "name": "Main", "team_id": "T"}],
-        "escalation_policies/": [each | {"escalation_chain_id": "C"} for each in steps],
+        "escalation_policies/": [step | {"escalation_chain_id": "C"} for step in steps],
     }
     return {
         f"/api/v1/{path}": [{"results": [each], "next": None if each is items[-1] else "unused"} for each in items]

@@ -177,7 +177,7 @@ def test_try_prints_the_effect_of_each_rule(api, capsys, file, tmp_path):
     sent = api.asked[0].json
     assert (api.asked[0].path, sent["event_ids"], sent["alone"]) == ("/api/v1/event-filters/try", ["e9"], True)
     assert [each["id"] for each in sent["rules"] + sent["tables"]] == ["r", "listed", "hosts"]
-    assert [each["component"] for each in sent["events"]] == ["web", "db"]
+    assert [event["component"] for event in sent["events"]] == ["web", "db"]
     printed = capsys.readouterr().out.splitlines()
     assert printed == [
         "component:web  dropped: no field",

@@ -289,7 +289,7 @@ class TestEngine:
         monkeypatch.setattr(engine, "set_site_proxy", proxies.append)
         monkeypatch.setattr(process, "main", lambda *_given: 0)
         assert engine.main(["run", "worker"]) == 0
-        assert [each.url for each in proxies] == ["http://127.0.0.1:3"]
+        assert [proxy.url for proxy in proxies] == ["http://127.0.0.1:3"]
 
     def test_engine_run_rejects_an_unknown_process(self, prefix, capsys):
         assert prefix.path.is_dir()

@@ -79,8 +79,8 @@ def make(prefix, api, monkeypatch, tmp_path):
 
 def test_bundle_contains_no_secret_in_any_encoding(make, tmp_path):
     forms = [f for s in ALL for f in (s, quote(s, safe=""), json.dumps(s)[1:-1], b64encode(s.encode()).decode())]
-    found = make("".join(f"before {each} after, at chat.example\n" for each in forms))
-    assert [(name, each) for name, text in found.items() for each in forms if each in text] == []
+    found = make("".join(f"before {form} after, at chat.example\n" for form in forms))
+    assert [(name, form) for name, text in found.items() for form in forms if form in text] == []
     assert found["var/log/engines/worker.log"].count("before ******** after, at chat.example\n") == len(forms)
     assert json.loads(found["doctor.json"])["state"] == "down"
     assert json.loads(found["configuration.json"])["amqp.conf"]["engines"]["userid"]["value"] == "engines"

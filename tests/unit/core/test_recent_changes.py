@@ -10,7 +10,7 @@ HOUR = 3600
 
 def test_a_repeated_report_is_stored_once_for_each_host_and_time():
     hosts = {"component:web": "web", "component:db": "db"}
-    ids = {each.id for t in (1, 1, 2) for each in build_changes(hosts, t=t, summary="Deployed", author="ann")}
+    ids = {change.id for t in (1, 1, 2) for change in build_changes(hosts, t=t, summary="Deployed", author="ann")}
     assert len(ids) == 4
 
 

@@ -61,7 +61,7 @@ def test_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
     deploy.main(["local", "-e", "canopsis_prefix=/srv/canopsis"])
     ((folder, arguments),) = called
     assert folder == tmp_path / "canopsis-local"
-    assert any(each.endswith("playbooks/site.yml") for each in arguments)
+    assert any(argument.endswith("playbooks/site.yml") for argument in arguments)
     assert arguments[-1] == "canopsis_prefix=/srv/canopsis"
 
 

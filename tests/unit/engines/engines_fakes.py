@@ -142,7 +142,7 @@ class FakeContext:
 
     def log_behind(self, done: int, before: int, most: int) -> list[Document]:
         self._read("behind", done, before)
-        return [each for each in self.log_segments if done < each["_id"] < before][:most]
+        return [segment for segment in self.log_segments if done < segment["_id"] < before][:most]
 
     def former_metrics(self, most: int) -> list[Document]:
         return self.former.get("metrics", [])[:most]
@@ -156,11 +156,11 @@ class FakeContext:
 
     def check_results(self, entity_ids: Mapping[str, float], _now: float) -> dict[str, event_log.CheckResult]:
         self._read("check_results", *sorted(entity_ids))
-        checks = (each for each in self.log if isinstance(each, Check) and each.entity_id in entity_ids)
-        return {each.entity_id: event_log.CheckResult(each.timestamp, each.state) for each in checks}
+        checks = (entry for entry in self.log if isinstance(entry, Check) and entry.entity_id in entity_ids)
+        return {check.entity_id: event_log.CheckResult(check.timestamp, check.state) for check in checks}
 
     def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
-        return [msgspec.to_builtins(each) for each in self.alarms.values()]
+        return [msgspec.to_builtins(alarm) for alarm in self.alarms.values()]
 
     def last_failure_clocks(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_failure_clocks", *entity_ids)

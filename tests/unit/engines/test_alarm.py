@@ -47,7 +47,7 @@ def writes(effects: Effects) -> list[Operation]:
 
 
 def segments(effects: Effects) -> list[Segment]:
-    inserts = [each.document for each in effects.write.get("alarm_steps", []) if isinstance(each, Insert)]
+    inserts = [step.document for step in effects.write.get("alarm_steps", []) if isinstance(step, Insert)]
     return [
         msgspec.convert({"_id": segment_id(document["_id"], place), **found}, Segment)
         for document in inserts

@@ -24,7 +24,7 @@ def disk(**fields: Any) -> Any:
 
 
 def upserts(effects: Effects) -> dict[str, Any]:
-    found = [each for each in effects.write.get("entities", []) if not isinstance(each, Update)]
+    found = [entity for entity in effects.write.get("entities", []) if not isinstance(entity, Update)]
     changes = {operation.id: operation.change for operation in found}
     assert len(changes) == len(found), "one write an entity"
     return changes
@@ -79,7 +79,7 @@ def test_an_event_from_a_new_connector_writes_only_its_service_host_and_connecto
 def test_only_unknown_entities_are_inserted():
     stored = {"component:web": {"_id": "component:web", "connectors": []}}
     effects = ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))
-    new = {each.id: each.new for each in effects.write["entities"] if isinstance(each, Upsert)}
+    new = {entity.id: entity.new for entity in effects.write["entities"] if isinstance(entity, Upsert)}
     assert new["component:web"] is None
     assert new["resource:web/disk"] == {
         "type": "resource",

@@ -91,7 +91,7 @@ def test_unloadable_package_is_reported_without_blocking_other_engines(package):
     assert "own packages [canopsis.engines] alarm (ours:MANIFEST of the package ours): it cannot be loaded" in stderr
     assert len(stderr.splitlines()) == 4
     problems = json.loads(canopsis(package, "config", "check", "--json").stdout)["problems"]
-    (own,) = (each for each in problems if each["file"] == "own packages")
+    (own,) = (problem for problem in problems if problem["file"] == "own packages")
     assert (own["section"], own["key"].split()[0]) == ("canopsis.engines", "alarm")
 
 

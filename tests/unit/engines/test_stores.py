@@ -213,7 +213,7 @@ class TestUpkeep:
         (merge,) = effects.write["event_log"]
         assert isinstance(merge, Merge)
         assert merge.ids == tuple(each["_id"] for each in small)
-        assert [each.received for each in segments.groups(merge.document)] == [hour, hour + 1, hour + 2]
+        assert [group.received for group in segments.groups(merge.document)] == [hour, hour + 1, hour + 2]
         assert segments.values(merge.document, "component:web", "time") == [(int(NOW * 1000), 3.5)] * 3
         assert progress_in(effects) == {"merged": Progress(other_hour[0]["_id"])}
 

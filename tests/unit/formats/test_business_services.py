@@ -37,7 +37,7 @@ def converted(name, content):
     items = {each["id"]: {k: v for k, v in each.items() if k != "kind"} for each in found.items}
     for each in items.values():
         parse(BusinessService, each)
-    return items, [f"{each.where}: {each.text}" for each in found.notes]
+    return items, [f"{note.where}: {note.text}" for note in found.notes]
 
 
 @pytest.mark.parametrize("content", [SHOP, "\ufeff" + SHOP.replace("\n", " \r\n")])
@@ -168,7 +168,7 @@ def test_similarly_named_nodes_get_distinct_ids_across_files():
 
 def zabbix_service(number, name, children=(), **fields):
     tags = [] if children else [{"tag": "service", "operator": "0", "value": name}]
-    linked = [{"serviceid": str(each)} for each in children]
+    linked = [{"serviceid": str(child)} for child in children]
     return {"serviceid": str(number), "name": name, "algorithm": "2", "children": linked, "problem_tags": tags} | fields
 
 
@@ -207,7 +207,7 @@ def test_zabbix_status_rules_are_converted_to_a_required_member_count(parent, ex
 def test_invalid_zabbix_service_is_reported_and_the_others_are_imported():
     items, notes = from_zabbix({}, algorithm="worst")
     assert list(items) == ["Shop", "web2", "web3", "web4"]
-    assert any(each.startswith("zabbix, item 'web1': Left out") for each in notes)
+    assert any(note.startswith("zabbix, item 'web1': Left out") for note in notes)
 
 
 def test_zabbix_propagation_rule_becomes_a_member_state_mapping():
@@ -237,7 +237,7 @@ def test_a_zabbix_sla_is_applied_to_the_services_that_match_its_tags():
     hours = ["Mon 08:00-24:00", "Tue 00:00-06:00"]
     assert items["Shop"]["sla"] == {"target": 99.9, "timezone": "Europe/Paris", "hours": hours, "down": "warning"}
     assert "sla" not in items["web1"]
-    assert any("Gold is not monthly" in each for each in notes)
+    assert any("Gold is not monthly" in note for note in notes)
 
 
 @pytest.mark.parametrize("wrapper", ["```json\n{}\n```\n", "~~~\r\n{}\r\n~~~", "// exported by Ann\n{}"])

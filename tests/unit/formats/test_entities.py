@@ -72,7 +72,7 @@ def test_no_cell_of_an_export_is_a_formula_under_any_separator(text, separator):
     exported = b"".join(sheets.write([entities], [name, "list"], separator))
     for assumed in ",;\t| ":
         pieces = [each.strip('" \t') for each in re.split(f"[{assumed}\r\n]", exported.decode())]
-        assert [each for each in pieces if re.match("[-=+@].", each)] == []
+        assert [piece for piece in pieces if re.match("[-=+@].", piece)] == []
     found = files.read([exported])
     assert [(each.id, facts(each)) for each in found] == [(each.id, facts(each)) for each in map(edit_of, entities)]
 
@@ -175,7 +175,7 @@ def test_a_canopsis_4_import_file_is_converted_to_entity_edits():
     ]
     *edits, service, unknown, links = read(json.dumps({"links": [{}], "cis": cis}))
     expected = {"enabled": None, "infos.category": "shop", "infos.site": "paris", "infos.rack": 7}
-    assert [(each.id, each.action, each.facts) for each in edits] == [
+    assert [(edit.id, edit.action, edit.facts) for edit in edits] == [
         ("component:web1", "set", expected),
         ("resource:web1/disk %2Fvar", "update", {}),
         ("resource:web1/load", "update", {"enabled": False}),

@@ -20,13 +20,13 @@ def read(text, encoding="utf-8"):
     for error in (each for each in found if isinstance(each, InputError)):
         raise error
     edits = [each for each in found if isinstance(each, Edit)]
-    assert all((each.action, [*each.facts]) == ("link", ["parents"]) for each in edits)
-    parents = {each.id.partition(":")[2]: " ".join(each.facts["parents"]) for each in edits}
+    assert all((edit.action, [*edit.facts]) == ("link", ["parents"]) for edit in edits)
+    parents = {edit.id.partition(":")[2]: " ".join(edit.facts["parents"]) for edit in edits}
     return parents, [each for each in found if isinstance(each, str)]
 
 
 def reasons(warnings):
-    return sorted(each.partition("because ")[2][:23] for each in warnings)
+    return sorted(warning.partition("because ")[2][:23] for warning in warnings)
 
 
 def define(kind="host", **values):

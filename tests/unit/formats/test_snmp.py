@@ -80,7 +80,7 @@ def convert(text):
 
 def events_of(text, oid, *values, host="10.0.7.1"):
     """Return the mapper that takes a trap, and its events."""
-    documents = [{k: v for k, v in each.items() if k != "kind"} for each in convert(text).documents]
+    documents = [{k: v for k, v in document.items() if k != "kind"} for document in convert(text).documents]
     varbinds = [{"oid": f"{ACME}.9.{number}", "value": value} for number, value in enumerate(values)]
     trap = {"kind": "snmp", "id": "1", "received": 1.0, "host": host, "sender": host, "oid": oid, "varbinds": varbinds}
     trap = with_names(trap, NAMES) | numbered_values(values)
@@ -139,7 +139,7 @@ def test_snmptt_import_takes_state_and_service_from_the_nagios_exec_command():
         ("10.0.7.1", "fan A", 2, "Fan A is arrêté at 0 rpm"),
         ("10.0.7.1", "fan A", 0, "It runs"),
     ]
-    assert [each for each in convert(SNMPTT).problems if ": hot: " not in each] == []
+    assert [problem for problem in convert(SNMPTT).problems if ": hot: " not in problem] == []
 
 
 def test_snmptt_ignore_drops_the_trap_and_logonly_creates_a_log_event():
@@ -182,7 +182,7 @@ def test_the_first_definition_of_an_oid_wins():
 @pytest.mark.parametrize(("condition", "warning"), [("", "Never applied: snmptt-a"), ("MATCH $1: 3", "b, snmptt-a")])
 def test_unconditional_definition_does_not_hide_a_critical_definition(first, condition, warning):
     text = f'EVENT a .1.2 {first}\nEVENT b 1.2 "c" Critical\n{condition}'
-    assert [each["state"] for each in events_of(text, "1.2", 3).results] == [2]
+    assert [result["state"] for result in events_of(text, "1.2", 3).results] == [2]
     [problem] = convert(text).problems
     assert problem.endswith(warning)
 
@@ -193,7 +193,7 @@ def test_unconditional_definition_does_not_hide_a_critical_definition(first, con
 def test_definitions_that_may_match_the_same_trap_are_reported(second, is_reported):
     text = f'EVENT a .1.2 "IGNORE" Normal\nMATCH $1: 1\nEVENT b .1.2 "c" Critical\nMATCH {second}'
     assert events_of(text, "1.2", 1, 2).mapper == "snmptt-a"
-    assert ["only the first match applies" in each for each in convert(text).problems] == [True] * is_reported
+    assert ["only the first match applies" in problem for problem in convert(text).problems] == [True] * is_reported
 
 
 @pytest.mark.parametrize("test", ["(critical)", "!(^ok$)i", "([Cc]rit.*)", "(has failed|down)"])

@@ -142,7 +142,9 @@ def test_every_setting_has_its_help_in_french():
     schemas = [
         msgspec.json.schema(each.settings)["$defs"][each.settings.__name__] for each in notifiers().things.values()
     ]
-    assert {field["description"] for each in schemas for field in each["properties"].values()} - french.keys() == set()
+    assert {
+        field["description"] for schema in schemas for field in schema["properties"].values()
+    } - french.keys() == set()
 
 
 def test_all_builtin_notifiers_load():

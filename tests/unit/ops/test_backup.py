@@ -221,4 +221,6 @@ def test_restore_adds_only_missing_broker_definitions_and_no_engine_queues():
 )
 def test_the_last_backup_determines_the_next_due_time_and_status_problems(last, due, said):
     assert last.due_in(3600, 100_000) == due
-    assert [(each.what, each.is_fault) for each in last.problems(3600, 100_000)] == ([(said, False)] if said else [])
+    assert [(problem.what, problem.is_fault) for problem in last.problems(3600, 100_000)] == (
+        [(said, False)] if said else []
+    )

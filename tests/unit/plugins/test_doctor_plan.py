@@ -12,7 +12,7 @@ def merged(answers):
 
 def answer(*findings):
     rest = {"advice": "", "effects": []}
-    told = [dict(zip(("severity", "where", "what", "command"), each, strict=True)) | rest for each in findings]
+    told = [dict(zip(("severity", "where", "what", "command"), finding, strict=True)) | rest for finding in findings]
     return {"rc": 1, "stdout": json.dumps({"findings": told})}
 
 

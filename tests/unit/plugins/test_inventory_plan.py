@@ -205,7 +205,7 @@ def test_different_inventory_mistakes_give_different_messages():
 def test_secrets_are_not_shown():
     findings = check(all_on(SMALL, mongodb_keyfile=["hidden"]))
     assert findings
-    assert not [each for each in findings if "hidden" in each.found]
+    assert not [finding for finding in findings if "hidden" in finding.found]
 
 
 def test_a_four_host_cluster_gives_a_warning_rather_than_an_error():

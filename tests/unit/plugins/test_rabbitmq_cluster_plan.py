@@ -75,7 +75,7 @@ def test_the_plan_joins_only_nodes_that_are_not_yet_in_the_cluster(observed, ste
 def quorum(**held: str) -> QueueReplicas:
     """Quorum queues by name, on the nodes whose letters are given."""
     return QueueReplicas(
-        {("canopsis", name): tuple(f"rabbit@{each}" for each in nodes) for name, nodes in held.items()}
+        {("canopsis", name): tuple(f"rabbit@{node}" for node in nodes) for name, nodes in held.items()}
     )
 
 

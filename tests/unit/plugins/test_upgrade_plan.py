@@ -32,7 +32,7 @@ def three(*arguments, **more):
 
 
 def refusals(made):
-    return [(each.host, each.check, each.found) for each in made.findings]
+    return [(finding.host, finding.check, finding.found) for finding in made.findings]
 
 
 def test_the_same_versions_need_no_step_and_no_backup():
@@ -248,9 +248,9 @@ def test_a_rollback_skips_finished_hosts_and_tolerates_members_that_are_down():
     ],
 )
 def test_a_rollback_is_refused_without_a_compatible_previous_version(package, previous, found):
-    assert [each.found for each in plan_rollback([host("a", previous={package: previous})], [package]).findings] == [
-        found
-    ]
+    assert [
+        finding.found for finding in plan_rollback([host("a", previous={package: previous})], [package]).findings
+    ] == [found]
 
 
 def test_a_debian_upgrade_starts_with_the_unfinished_host_and_skips_finished_ones():
@@ -269,4 +269,4 @@ def test_a_debian_upgrade_starts_with_the_unfinished_host_and_skips_finished_one
     ],
 )
 def test_a_debian_upgrade_is_refused_if_the_site_could_not_restart(given, found):
-    assert [each.found for each in plan_system([replace(System("a", "debian 12"), **given)]).findings] == [found]
+    assert [finding.found for finding in plan_system([replace(System("a", "debian 12"), **given)]).findings] == [found]

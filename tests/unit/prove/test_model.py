@@ -160,7 +160,7 @@ def test_tickets_and_comments_are_kept():
     )
     assert (alarm.tickets, alarm.ticket, alarm.last_comment) == (tickets, tickets[1], Mark("y", "hm", 4.0))
     many = [event("assocticket", 10 + number, ticket=f"T-{number}") for number in range(21)]
-    assert [each.number for each in after(check(1, 2), *many).alarms[0].tickets] == [f"T-{n}" for n in range(1, 21)]
+    assert [ticket.number for ticket in after(check(1, 2), *many).alarms[0].tickets] == [f"T-{n}" for n in range(1, 21)]
 
 
 def test_an_action_on_another_alarm_does_nothing():

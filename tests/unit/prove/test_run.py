@@ -71,7 +71,7 @@ def test_each_sender_owns_its_entities_and_sends_their_events_in_order():
     owners = [{place.script for request in lane for place in places(request)} for lane in lanes]
     assert sorted(index for owner in owners for index in owner) == list(range(10))
     for lane in lanes:
-        assert all(len({each.script for each in places(request)}) == len(places(request)) for request in lane)
+        assert all(len({place.script for place in places(request)}) == len(places(request)) for request in lane)
         for script in owners[lanes.index(lane)]:
             turns = [place.turn for request in lane for place in places(request) if place.script == script]
             assert turns == list(range(len(found[script].turns)))
@@ -339,7 +339,7 @@ def test_a_custom_fault_runs_one_command_to_inject_and_another_to_undo(tmp_path)
 
 
 def names(kinds: str, **pids: int) -> list[str]:
-    return [each.name for each in outages.program_strikes(kinds.split(","), FakeSupervisor(**pids))]
+    return [strike.name for strike in outages.program_strikes(kinds.split(","), FakeSupervisor(**pids))]
 
 
 def test_faults_target_only_programs_on_this_host():
@@ -355,7 +355,7 @@ def test_faults_target_only_programs_on_this_host():
 def test_each_fault_gets_its_own_round_before_random_combinations():
     found: list[Strike] = [Command(name, "true", "true") for name in "abc"]
     alone = [outages.plan_strike_groups(Random(1), found, number, 4.0) for number in range(3)]
-    assert [[each.name for each in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
+    assert [[strike.name for strike in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
     later = [
         volley for number in range(3, 60) for volley in outages.plan_strike_groups(Random(number), found, number, 4.0)
     ]

@@ -43,6 +43,6 @@ def test_an_archive_with_another_checksum_is_not_unpacked(tmp_path, checksum):
         text=True,
         check=False,
     )
-    unpacked = [each.name for each in (tmp_path / "opt").iterdir()]
+    unpacked = [path.name for path in (tmp_path / "opt").iterdir()]
     assert (done.returncode == 0, unpacked) == ((False, []) if checksum == "wrong" else (True, [NAME])), done.stdout
     assert ("is not verified" in done.stdout) == (checksum == "none")

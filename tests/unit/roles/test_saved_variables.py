@@ -81,7 +81,7 @@ def test_a_local_site_keeps_its_settings_but_not_the_options_of_one_run(tmp_path
     (tmp_path / "vault.yml").write_text(encrypt("password: file-secret"))
     arguments = ["@given.yml", "@vault.yml", "base=1 later={{base}}", '{"engines_own": ["tally"]}']
     arguments += ["canopsis_confirm_retention=/x", "upgrade_back=erlang"]
-    output = site.run(*(f"--extra-vars={each}" for each in arguments), port_base="9100")
+    output = site.run(*(f"--extra-vars={argument}" for argument in arguments), port_base="9100")
 
     stored = site.prefix / "etc/variables.json"
     assert set(json.loads(stored.read_text())) == {"rules", "token", "base", "later", "engines_own"}

@@ -365,7 +365,7 @@ class TestBacklog:
         backlog.during_write = lambda: Fenced("missed")
         with pytest.raises(Fenced):
             backlog.work.handle_backlog(0, 1, 1)
-        assert [each for each in backlog.log if not each.startswith("process")] == ["write host0"]
+        assert [entry for entry in backlog.log if not entry.startswith("process")] == ["write host0"]
 
     def test_a_lost_broker_is_reported_only_when_the_running_write_has_ended(self, servers):
         backlog, lost = Backlog(servers), threading.Event()

@@ -13,4 +13,4 @@ from canopsis.sources.webhooks.nsca import SOURCE
 )
 def test_nagios_acknowledgement_lines_become_ack_events_unless_canopsis_made_them(line, expected):
     events = SOURCE.map([line], None)
-    assert [(each["event_type"], each["component"], each["output"]) for each in events] == expected
+    assert [(event["event_type"], event["component"], event["output"]) for event in events] == expected

@@ -144,9 +144,9 @@ def mutations(payload: Any, odd: Any) -> Iterator[Any]:
 @pytest.mark.parametrize("odd", [["odd"], {"odd": 1}, None, 5, "odd"], ids=str)
 @pytest.mark.parametrize("kind", sources().things)
 def test_a_payload_value_of_the_wrong_type_raises_only_validation_errors(kind, odd):
-    for each in mutations(sample(kind, "firing"), odd):
+    for mutation in mutations(sample(kind, "firing"), odd):
         with suppress(InputError, InvalidEvent):
-            assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
+            assert normalise(mapped(kind, mutation)[0] | {"connector": kind, "connector_name": "one"}, NOW)
 
 
 @pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])

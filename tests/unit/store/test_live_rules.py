@@ -35,7 +35,7 @@ class FakeRuleStore:
 
 
 def ids(live: LiveKinds, store: FakeRuleStore) -> list[str]:
-    return [each.rule.id for each in live.current(KIND, store).rules]
+    return [rule.rule.id for rule in live.current(KIND, store).rules]
 
 
 def test_rules_are_cached_until_they_change():

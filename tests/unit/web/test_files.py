@@ -58,7 +58,7 @@ def test_every_text_is_translated(catalogue):
 @pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
 @pytest.mark.parametrize("kind", [AlarmQuery, EventQuery, EntityQuery])
 def test_search_suggestions_are_translated(catalogue, kind):
-    suggested = [each for each in parameters_of(kind).values() if each.name not in UNNAMED]
+    suggested = [parameter for parameter in parameters_of(kind).values() if parameter.name not in UNNAMED]
     assert {each.description for each in suggested} - json.loads(catalogue.read_text()).keys() == set()
 
 

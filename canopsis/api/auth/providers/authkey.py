@@ -84,7 +84,7 @@ class AuthKeys:
         user = self._users.get(sha256) if given else None
         if user is None:
             raise unauthorized(_UNKNOWN)
-        key = next(each for each in user.authkeys if each.sha256 == sha256)
+        key = next(authkey for authkey in user.authkeys if authkey.sha256 == sha256)
         if not user.enabled:
             self._uses.refused(request, user, key, f"{user.name} is disabled")
             raise unauthorized(_UNKNOWN)

@@ -115,7 +115,8 @@ class Ldap(PasswordChecker):
         names = entry.texts(self._settings.name) or [typed]
         name = next((each for each in names if each.casefold() == typed.casefold()), names[0])
         subject = next(
-            (entry.attributes[each.lower()][0].hex() for each in ID_ATTRIBUTES if entry.texts(each)), entry.dn
+            (entry.attributes[attribute.lower()][0].hex() for attribute in ID_ATTRIBUTES if entry.texts(attribute)),
+            entry.dn,
         )
         groups = frozenset(self._groups(reader, entry, name))
         mail, full_name = entry.text(self._settings.mail), entry.text(self._settings.full_name)
@@ -143,15 +144,15 @@ class Ldap(PasswordChecker):
     ) -> Iterator[LdapEntry]:
         """Yield the LDAP groups that have any of ``entries`` as a direct member."""
         attributes = ("cn", "memberOf")
-        members = "".join(_member_filter(each.dn) for each in entries)
+        members = "".join(_member_filter(entry.dn) for entry in entries)
         yield from reader.find(
             self._settings.group_base or self._settings.base, f"(|{members}{extra_filter})", attributes
         )
-        for dn in dict.fromkeys(dn for each in entries for dn in each.texts("memberOf")):
+        for dn in dict.fromkeys(dn for entry in entries for dn in entry.texts("memberOf")):
             yield from reader.find(dn, _MATCH_ALL, attributes, below=False) or [LdapEntry(dn, {})]
-        for each in entries:
-            if sid := _primary_group(each):
-                root = ",".join(f"dc={label}" for label in _domain(each.dn))
+        for entry in entries:
+            if sid := _primary_group(entry):
+                root = ",".join(f"dc={label}" for label in _domain(entry.dn))
                 yield from reader.find(root, f"(objectSid={escape_bytes(sid)})", attributes)
 
     @property

@@ -109,7 +109,7 @@ class Issuer:
         url = _address(metadata, "jwks_uri")
         published = fetch(url, self._settings).require_ok().json().get("keys") if url else None
         candidates = published if isinstance(published, list) else ()
-        found = [key for each in candidates if (key := _signing_key(each)) is not None]
+        found = [key for candidate in candidates if (key := _signing_key(candidate)) is not None]
         if not found:
             cure = "choose an RSA key (RS256) or an EC key (ES256) there to sign the tokens of this client"
             raise LoginServerError(f"{self._settings.issuer} publishes no supported signing key", cure)

@@ -134,8 +134,8 @@ def with_context(alert: Mapping[str, Any], context: MessageContext) -> dict[str,
 
 def index_person_names(contacts: Collection[Contact]) -> dict[str, str]:
     """Return the names of contacts by their ids and by their logins."""
-    by_id = {each.id: each.name for each in contacts if each.name}
-    return by_id | {each.user: each.name for each in contacts if each.user and each.name}
+    by_id = {contact.id: contact.name for contact in contacts if contact.name}
+    return by_id | {contact.user: contact.name for contact in contacts if contact.user and contact.name}
 
 
 def with_names(stored_alert: Mapping[str, Any], people: Mapping[str, str], teams: Mapping[str, str]) -> dict[str, Any]:

@@ -149,7 +149,7 @@ def describe_alarm(
         next_step=_next_step(alert, context, zone) if is_active else "",
         runbook=find_runbook(alert) if is_active else "",
         list_title=_followers_title(alert) if followers else "",
-        items=tuple(f"{STATES[each['state']].upper()} {title_of(each)}" for each in followers),
+        items=tuple(f"{STATES[follower['state']].upper()} {title_of(follower)}" for follower in followers),
         list_footer=f"and {unlisted} more" if unlisted > 0 else "",
     )
     firing = rank_alerts(alert, context) if is_active else []

@@ -84,7 +84,7 @@ def _describe_problem(alert: Mapping[str, Any], happened: Sequence[str], context
     service = alert.get("business_service")
     if service and not service.get("is_budget"):
         headline = f"{title} {_SERVICE_STATES[alert['state']]}"
-        output = one_line(join_names([each["name"] for each in service.get("causes", ())]), MAX_SUBJECT_OUTPUT)
+        output = one_line(join_names([cause["name"] for cause in service.get("causes", ())]), MAX_SUBJECT_OUTPUT)
     affected = _describe_affected(group) if group else ""
     problem = f"{headline}{suffix}{affected}: {output}" if output else f"{headline}{suffix}{affected}"
     if not group:

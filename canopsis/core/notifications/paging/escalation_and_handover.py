@@ -193,7 +193,11 @@ class Escalator:
         Pages from before ``since`` do not count.
         """
         recipients = (self.notice.find_recipient(name) for name in self._counting)
-        delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
+        delivered = [
+            recipient.delivered
+            for recipient in recipients
+            if recipient and recipient.is_current and recipient.delivered
+        ]
         delivered = [page for page in delivered if page.at >= since]
         return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
 
@@ -458,7 +462,7 @@ class Escalator:
         if occasion != "new_followers":
             return MessageContext(occasion=occasion)
         page = recipient.page if recipient.is_current else None
-        late = [each for each in self.problems if page is not None and not page.covers_joining(each.joined_at)]
+        late = [problem for problem in self.problems if page is not None and not page.covers_joining(problem.joined_at)]
         names = tuple(each.name for each in late[:MAX_NAMED])
         return MessageContext(occasion=occasion, new_followers=len(late or self.problems), late_followers=names)
 
@@ -516,7 +520,9 @@ class Escalator:
         unanswered: dict[str, None] = {}
         unreachable: dict[str, None] = {}
         if occasion in ("escalation", "fallback"):
-            unreachable = dict.fromkeys(each.detail for each in self.obstacles if each.reason in NAMES_NOBODY)
+            unreachable = dict.fromkeys(
+                obstacle.detail for obstacle in self.obstacles if obstacle.reason in NAMES_NOBODY
+            )
             for name, destination in self._responsible.items():
                 reach = self._reach_of([name])
                 if name != message.destination and reach is Reach.REACHED:
@@ -648,8 +654,8 @@ class Escalator:
 
     @property
     def _follower_state(self) -> int:
-        followers = (each for each in self.problems if each.alarm_id != self._situation.alarm.id)
-        return WEIGHTS.index(max((each.severity for each in followers), default=0))
+        followers = (problem for problem in self.problems if problem.alarm_id != self._situation.alarm.id)
+        return WEIGHTS.index(max((follower.severity for follower in followers), default=0))
 
     @property
     def _reported_severity(self) -> int:

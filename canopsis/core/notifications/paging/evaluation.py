@@ -87,7 +87,9 @@ class Evaluation:
     def earlier_progress(self, problems: Iterable[Problem]) -> Iterator[Progress]:
         """Yield the escalation steps that these alarms reached earlier, except where a group page has covered them."""
         notice = self.notice
-        paged_at = max((each.page.at for each in notice.recipients if each.page is not None), default=0.0)
+        paged_at = max(
+            (recipient.page.at for recipient in notice.recipients if recipient.page is not None), default=0.0
+        )
         for problem in problems:
             if problem.progress is None:
                 continue

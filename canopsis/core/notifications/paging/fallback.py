@@ -88,6 +88,6 @@ def _uncovered_alarms(
     alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over
 
     # If another rule pages for this alarm through its cause, the escalation of the cause decides.
-    if any(each.problem is not None and each.problem.muting is Muting.NONE for each in situation.notices):
+    if any(notice.problem is not None and notice.problem.muting is Muting.NONE for notice in situation.notices):
         alarm_ids.discard(situation.alarm.id)
     return alarm_ids

@@ -45,7 +45,7 @@ def send_over_channels(
     messages: Sequence[OutgoingMessage], escalators: Sequence[Escalator], situation: Situation
 ) -> Sequence[OutgoingMessage]:
     """Return what to put in the outbox for an alarm's new messages, and for the channels that have come due."""
-    if not any(is_ladder(each.name) for notice in situation.notices for each in notice.recipients):
+    if not any(is_ladder(recipient.name) for notice in situation.notices for recipient in notice.recipients):
         return messages
     return _LadderSender(escalators, situation).run(messages)
 
@@ -56,7 +56,10 @@ class _LadderSender:
         self._situation = situation
         self._directory, self._now = situation.directory, situation.now
         self._people = [
-            (notice, each) for notice in situation.notices for each in notice.recipients if is_ladder(each.name)
+            (notice, recipient)
+            for notice in situation.notices
+            for recipient in notice.recipients
+            if is_ladder(recipient.name)
         ]
         self._ladders = {each.ladder.page_id: each.ladder for _, each in self._people if each.ladder is not None}
         """The ladders by the id of their page. Rules that share a page also share its ladder."""
@@ -137,7 +140,11 @@ class _LadderSender:
         self._send_next(notice, recipient, ladder)
 
     def _climb(self, notice: Notice, recipient: Recipient, ladder: Ladder) -> None:
-        runs = [each.run for each in self._escalators if each.notice is notice and recipient.name in each.run.audience]
+        runs = [
+            escalator.run
+            for escalator in self._escalators
+            if escalator.notice is notice and recipient.name in escalator.run.audience
+        ]
         is_past = ladder.context.past is not None
         awaits_response = not is_past and recipient.is_current and any(run.escalates for run in runs)
         # For an acknowledged or a past problem, one delivered message is enough.
@@ -198,7 +205,7 @@ class _LadderSender:
 
     def _find_page_to(self, channel: str, recipient: Recipient) -> OutgoingMessage | None:
         pages = (each for each in self._outgoing if each.is_page and each.context.contact == recipient.contact)
-        return next((each for each in pages if each.destination == channel), None)
+        return next((page for page in pages if page.destination == channel), None)
 
     def _withdraw_if_needless(self, name: str, ladder: Ladder) -> None:
         """Stop retrying a channel once the page has arrived on another, and the person is no longer being paged."""

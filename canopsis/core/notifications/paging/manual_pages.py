@@ -194,7 +194,9 @@ def notify_assignees(situation: Situation) -> None:
         for event_id, request in _take_new_requests(notice, situation, kinds=("assign",)):
             audience = directory.audience(_addresses_of(request.to[0], directory), (), situation.now)
             notice.record(situation.now, *audience.missing)
-            notified = {each.destination for each in situation.messages if each.is_page or "assign" in each.happened}
+            notified = {
+                message.destination for message in situation.messages if message.is_page or "assign" in message.happened
+            }
             for name, destination in audience.destinations.items():
                 person = directory.contacts.get(destination.contact)
                 is_author = person is not None and (person.user or person.id) == request.author
@@ -211,7 +213,7 @@ def _addresses_of(assignee: str, directory: Directory) -> list[str]:
         return [f"contact:{assignee}"]
     if assignee in directory.teams:
         return [f"team:{assignee}"]
-    return [f"contact:{each.id}" for each in directory.contacts.values() if each.user == assignee]
+    return [f"contact:{contact.id}" for contact in directory.contacts.values() if contact.user == assignee]
 
 
 def find_next_step(alarm_id: str, notices: Sequence[Notice], rules: Mapping[str, ActiveRule]) -> list[str]:

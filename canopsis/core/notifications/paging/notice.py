@@ -284,15 +284,17 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     def outbox_ids(self, *message_ids: str) -> list[str]:
         """Return the ids under which these messages to the recipient may be in the outbox."""
-        return [notification_id(each, channel) for each in message_ids for channel in self.channels] or [*message_ids]
+        return [notification_id(message_id, channel) for message_id in message_ids for channel in self.channels] or [
+            *message_ids
+        ]
 
     def undelivered(self) -> dict[str, DeliveryResult]:
         """Return the last known result of each outbox entry of the last page that is not delivered, by id."""
         entries = (self.page,) if self.ladder is None else self.ladder.sent
         return {
-            each.notification_id: each.result
-            for each in entries
-            if each and each.result is not DeliveryResult.DELIVERED
+            entry.notification_id: entry.result
+            for entry in entries
+            if entry and entry.result is not DeliveryResult.DELIVERED
         }
 
 
@@ -556,8 +558,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 def notified_destinations(notices: Iterable[Notice]) -> set[str]:
     """Return the destinations that were sent a page or an update, and not the end of the problem."""
-    recipients = (each for notice in notices if not notice.has_ended for each in notice.recipients)
-    return {each.name for each in recipients if each.page is None or not each.page.is_past}
+    recipients = (recipient for notice in notices if not notice.has_ended for recipient in notice.recipients)
+    return {recipient.name for recipient in recipients if recipient.page is None or not recipient.page.is_past}
 
 
 def notice_id(rule_id: str, alarm_id: str) -> str:

@@ -45,7 +45,12 @@ def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
 
 
 def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
-    return (each.delivered for notice in notices for each in notice.recipients if each.name and each.delivered)
+    return (
+        recipient.delivered
+        for notice in notices
+        for recipient in notice.recipients
+        if recipient.name and recipient.delivered
+    )
 
 
 def past_problem_of(notice: Notice) -> PastProblem:
@@ -101,7 +106,7 @@ def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
         return True
 
     joined_at = situation.joined_at(notice)
-    pages = (each.page for each in of_cause.recipients if each.page is not None)
+    pages = (recipient.page for recipient in of_cause.recipients if recipient.page is not None)
     was_reported = not new_owners and any(page.is_past and page.covers_joining(joined_at) for page in pages)
     if of_cause.past is not None or was_reported:
         return True
@@ -153,14 +158,18 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
 def cancel_report(notice: Notice) -> list[str]:
     """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait."""
     notice.past = None
-    reports = (each.undelivered() for each in notice.recipients if each.page is not None and each.page.is_past)
+    reports = (
+        recipient.undelivered()
+        for recipient in notice.recipients
+        if recipient.page is not None and recipient.page.is_past
+    )
     return [name for results in reports for name, result in results.items() if result is DeliveryResult.PENDING]
 
 
 def send_report(notice: Notice, destination: Destination, past: PastProblem, situation: Situation) -> Page:
     """Return the report of a past problem to a destination. Queue it, unless one of the alarm's rules already has."""
     reports = (each.page for each in situation.recipients_named(destination.name) if each.page and each.page.is_past)
-    page = next((each for each in reports if each.at >= (notice.break_at or 0.0)), None)
+    page = next((report for report in reports if report.at >= (notice.break_at or 0.0)), None)
     if page is None:
         happened = (OPENED,) if situation.alarm.open else (OPENED, RESOLVED)
         context = MessageContext(occasion="problem", past=past)

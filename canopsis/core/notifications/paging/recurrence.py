@@ -38,7 +38,8 @@ def continue_problem(earlier: Notice, notice: Notice) -> None:
             notice.progress = Progress.furthest([earlier.progress, *(run.progress for run in earlier.runs)])
         else:
             notice.recipients += [
-                structs.replace(each, incident=each.incident or earlier.alarm_id) for each in earlier.recipients
+                structs.replace(recipient, incident=recipient.incident or earlier.alarm_id)
+                for recipient in earlier.recipients
             ]
 
     if not earlier.has_ended:

@@ -169,7 +169,7 @@ class Escalations:
         if before is None or now is None or now >= before:
             return before != now
         # The later of two mutes has ended. That matters only for followers that the earlier one does not cover.
-        unmuted = (each for each in self._followers if each.muting is not Muting.BY_ITSELF)
+        unmuted = (follower for follower in self._followers if follower.muting is not Muting.BY_ITSELF)
         return any(now < problem.changed_at <= before for problem in unmuted)
 
     def _resume_returned_problem(self) -> None:

@@ -132,7 +132,7 @@ def _is_cause_ruled_out(alarm: Alarm, cause: Alarm) -> bool:
 
 
 def _last_cause_ids(notices: Iterable[Notice]) -> set[str]:
-    return {each.last_cause_id for each in notices if each.last_cause_id}
+    return {notice.last_cause_id for notice in notices if notice.last_cause_id}
 
 
 class _Round:
@@ -330,7 +330,7 @@ class _Round:
         earlier_alarms = [each for each in self._resolved.get(opening.opened_on, ()) if each.id != alarm_id]
         # The changes of a later alarm have not been processed yet.
         earlier_alarms = [
-            each for each in earlier_alarms if each.id not in self._changes and each.created <= opening.at
+            alarm for alarm in earlier_alarms if alarm.id not in self._changes and alarm.created <= opening.at
         ]
         previous = max(earlier_alarms, key=lambda each: each.created, default=None)
         for earlier in () if previous is None else self._notices[previous.id].values():

@@ -93,7 +93,7 @@ class Situation:
 
     def recipients_named(self, name: str) -> list[Recipient]:
         """Return the records of what the destination ``name`` was sent about this alarm, one for each rule."""
-        return [each for notice in self.notices for each in notice.recipients if each.name == name]
+        return [recipient for notice in self.notices for recipient in notice.recipients if recipient.name == name]
 
     def queue(
         self,

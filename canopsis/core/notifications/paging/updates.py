@@ -82,8 +82,8 @@ class Updater:
     def _is_unaware(self, name: str) -> bool:
         """Whether a destination was paged about an alarm that has since recovered, and never received a page."""
         recipients = self._situation.recipients_named(name)
-        was_paged = any(each.page is not None and not each.page.is_past for each in recipients)
-        has_received = any(each.has_received or each.delivered for each in recipients)
+        was_paged = any(recipient.page is not None and not recipient.page.is_past for recipient in recipients)
+        has_received = any(recipient.has_received or recipient.delivered for recipient in recipients)
         return self._pages and not self._situation.alarm.state and was_paged and not has_received
 
     def _hand_over_if_acknowledged(self, rule: ActiveRule) -> None:
@@ -113,10 +113,14 @@ class Updater:
         """Return who gets updates: the earlier recipients, with the current on-call person replacing earlier ones."""
         notice, directory = self._notice, self._situation.directory
         subscribers = {}
-        for each in notice.recipients:
-            is_still_named = not each.via_rota and each.contact not in directory.inactive
-            if each.name != PRIVATE_RECEIVER and (is_still_named or self._uses_any(each.name, directory.tracking)):
-                subscribers[each.name] = Destination(each.name, each.name, each.contact, each.via_rota)
+        for recipient in notice.recipients:
+            is_still_named = not recipient.via_rota and recipient.contact not in directory.inactive
+            if recipient.name != PRIVATE_RECEIVER and (
+                is_still_named or self._uses_any(recipient.name, directory.tracking)
+            ):
+                subscribers[recipient.name] = Destination(
+                    recipient.name, recipient.name, recipient.contact, recipient.via_rota
+                )
         if notice.addresses:
             audience = directory.audience(notice.addresses, notice.owners, self._situation.now)
             for name, destination in audience.destinations.items():

@@ -177,7 +177,9 @@ class Waits:
     def _has_known_follower(self) -> bool:
         """Whether the first recipients of some follower know of it, so that waiting would only delay its steps."""
         notified = notified_destinations(self._situation.notices)
-        for owners, known_to in {(each.owners, each.known_to) for each in self._followers if not each.muting}:
+        for owners, known_to in {
+            (follower.owners, follower.known_to) for follower in self._followers if not follower.muting
+        }:
             names = self._situation.directory.audience(self._rule.rule.to, owners, self._now).destinations
             if names and notified.union(known_to).issuperset(names):
                 return True
@@ -186,7 +188,9 @@ class Waits:
     @property
     def _wait_limit(self) -> float:
         """The latest time to which a group's first page may be delayed: ``MAX_CAUSE_WAIT`` after it became due."""
-        due_times = [each.due_at for each in self._followers if each.muting is Muting.NONE] + [self._evaluation.due_at]
+        due_times = [follower.due_at for follower in self._followers if follower.muting is Muting.NONE] + [
+            self._evaluation.due_at
+        ]
         return min(filter(None, due_times), default=self._now) + MAX_CAUSE_WAIT
 
     @property

@@ -239,7 +239,7 @@ class Directory:
             elif address.kind == "team" and (of_team := self._team_addresses(address)):
                 queue.extend((each, None, via_rota) for each in of_team)
             elif address.kind == "alarm" and (of_owners := self._owner_addresses(text, owners)):
-                queue.extend((each, None, via_rota) for each in of_owners)
+                queue.extend((owner, None, via_rota) for owner in of_owners)
             else:
                 audience.missing.append(Verdict("unknown", text))
         return audience

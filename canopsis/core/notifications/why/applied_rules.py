@@ -60,7 +60,7 @@ def events_of(alarm: Alarm) -> list[EventTrail]:
 
 def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision]]) -> list[EventTrail]:
     """Attach to each event the decisions logged while it was processed. ``trails`` holds them by event id."""
-    return [EventTrail(each.event_id, each.t, each.steps, trails.get(each.event_id)) for each in events]
+    return [EventTrail(event.event_id, event.t, event.steps, trails.get(event.event_id)) for event in events]
 
 
 def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[AppliedRule]:

@@ -116,7 +116,9 @@ def _diagnose_rule(
 
     # The pipeline's clock starts later than ours if the alarm came to match the rule without a change of state.
     findings = [finding for notice in notices for finding in log_of(notice)]
-    held_until = max((each.until or -inf for each in findings if each.reason in ("young", "recovering")), default=-inf)
+    held_until = max(
+        (finding.until or -inf for finding in findings if finding.reason in ("young", "recovering")), default=-inf
+    )
     tracked_alerts = _find_tracked(missed, notices)
     held_until = max([held_until, *(tracked.since + rule.act.after for tracked in tracked_alerts)])
     lasted_at = missed.critical_since + rule.act.after

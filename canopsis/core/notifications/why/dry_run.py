@@ -85,15 +85,15 @@ def problem_started_at(alarm: Alarm) -> float:
 
 def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[RuleDryRun]:
     """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
-    with_recipients = {each.rule.id: each for each in rules if each.rule.to}
+    with_recipients = {rule.rule.id: rule for rule in rules if rule.rule.to}
     alarms = [each for each in (inputs.alarm, inputs.cause) if each is not None]
     scenario = Scenario(with_recipients, inputs.directory, alarms)
     predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
     alert = snapshot_alert(inputs.alarm)
-    for each in rules:
-        chosen, subject = _choose_alert(each, inputs.alarm, alert)
-        of_rule = [found for found in predicted if found.rule == each.rule.id]
-        yield _DryRun(each, inputs, alert=subject, predicted=of_rule, chosen=chosen).run()
+    for rule in rules:
+        chosen, subject = _choose_alert(rule, inputs.alarm, alert)
+        of_rule = [found for found in predicted if found.rule == rule.rule.id]
+        yield _DryRun(rule, inputs, alert=subject, predicted=of_rule, chosen=chosen).run()
 
 
 def _choose_alert(rule: ActiveRule, alarm: Alarm, snapshot: Subject) -> tuple[Alert | None, Subject]:
@@ -119,8 +119,8 @@ def _forwards_single_actions(rule: ActiveRule) -> bool:
 
 def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
     """Build the alarm changes for a dry run: the start of the problem, and the operator actions that rules report."""
-    alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
-    problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
+    alarm, forwarding_rules = inputs.alarm, [rule for rule in rules if _is_forwarding(rule)]
+    problem_rule_ids = tuple(rule.rule.id for rule in rules if not _is_forwarding(rule))
     state = alarm.state if alarm.open else 0
     changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), state, inputs.since)]
     if state and alarm.alerts:
@@ -136,7 +136,7 @@ def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> li
             for alert in sorted(firing_alerts(alarm), key=inputs.start_of)
         ]
     for event_id, alone in (("action", True), ("own", False)):
-        selected = [each.rule for each in forwarding_rules if _forwards_single_actions(each) == alone]
+        selected = [rule.rule for rule in forwarding_rules if _forwards_single_actions(rule) == alone]
         words = tuple(dict.fromkeys(word for each in selected for word in each.on))
         names = tuple(each.id for each in selected)
         changes.append(AlarmChange(alarm.id, event_id, words, names, (), state, inputs.now, alone))
@@ -163,7 +163,7 @@ class _DryRun:
         if rule.writes_back:
             return self._run_write_back()
         results = [*self._hold_stages(), self._recipient_stage(), self._grouping_stage()]
-        plan = self._plan({each.stage for each in results if not each.passed})
+        plan = self._plan({result.stage for result in results if not result.passed})
         sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
         results.append(StageResult("outbox", bool(sent_now), sent_now))
         found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
@@ -185,7 +185,9 @@ class _DryRun:
         return RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=["ack", "ackremove"], stages=stages, plan=[])
 
     def _stage_result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
-        found = [verdict_at(self.ready.rule.id, self.inputs.now, each) for each in verdicts if each is not None]
+        found = [
+            verdict_at(self.ready.rule.id, self.inputs.now, verdict) for verdict in verdicts if verdict is not None
+        ]
         return StageResult(stage, not found, found)
 
     def _hold_stages(self) -> Iterator[StageResult]:

@@ -56,4 +56,4 @@ def verdict_at(rule: str, now: float, verdict: Verdict) -> Finding:
 
 def log_of(notice: Notice, through: str = "") -> list[Finding]:
     """Return the logged decisions of one notification rule about one alarm, in the form that the API shows."""
-    return [finding(notice.rule, each, through=through) for each in notice.log]
+    return [finding(notice.rule, entry, through=through) for entry in notice.log]

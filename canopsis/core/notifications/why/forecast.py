@@ -65,7 +65,7 @@ class _ForecastRecords:
         return ()
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
-        known = (each.undelivered() for notice in self.stored.values() for each in notice.recipients)
+        known = (recipient.undelivered() for notice in self.stored.values() for recipient in notice.recipients)
         failed = {name for results in known for name, result in results.items() if result is DeliveryResult.FAILED}
         return {name: DeliveryResult.DELIVERED for name in notification_ids if name not in failed}
 
@@ -149,7 +149,7 @@ def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]
 
 def _new_findings(notice: Notice, skipped: int, alarm: Alarm, result: RoundResult) -> list[Finding]:
     through = alarm.cause.name if alarm.cause is not None and notice.alarm_id != alarm.id else ""
-    people = {each.happened: each.people for each in result.messages if each.notice_id == notice.id}
+    people = {message.happened: message.people for message in result.messages if message.notice_id == notice.id}
     return [finding(notice.rule, entry, people.get(entry.happened, ()), through) for entry in notice.log[skipped:]]
 
 
@@ -166,7 +166,9 @@ def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[flo
             yield notice.log[-1].verdict.until
         return
 
-    ladders = (each.ladder for each in notice.recipients if each.is_current and each.ladder is not None)
+    ladders = (
+        recipient.ladder for recipient in notice.recipients if recipient.is_current and recipient.ladder is not None
+    )
     yield from (rung.at for ladder in ladders for rung in ladder.waiting)
     if notice.rule == BY_HAND:
         return

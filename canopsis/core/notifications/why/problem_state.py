@@ -156,8 +156,8 @@ def _with_all_reached(paged: ProblemState, states: Iterable[ProblemState]) -> Pr
 
 def _explain_mark(alarm: Alarm, mark: UnnotifiedMark, notices: Iterable[Notice]) -> ProblemState:
     # The mark has only a reason code. The log of the rule also names the address.
-    log = [entry.verdict for each in notices if each.id == notice_id(mark.rule, mark.via) for entry in each.log]
-    verdict = next((each for each in reversed(log) if each.reason == mark.reason), Verdict("unreached"))
+    log = [entry.verdict for notice in notices if notice.id == notice_id(mark.rule, mark.via) for entry in notice.log]
+    verdict = next((entry for entry in reversed(log) if entry.reason == mark.reason), Verdict("unreached"))
     through = "" if mark.via == alarm.id else _name_of_cause(alarm)
     return structs.replace(_build_state("not_notified", verdict), rule=mark.rule, through=through)
 

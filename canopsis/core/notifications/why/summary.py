@@ -47,15 +47,19 @@ class NotificationSummary:
         decided = (each.rule for _, each in self._decisions())
         # A write-back rule notifies nobody, and must not hide that no other rule matches.
         writing_back = {name for name, each in self.rules.items() if each.rule.writes_back}
-        return sorted({*self.rules, *self.notices, *decided, *(each.rule for each in self.messages)} - writing_back)
+        return sorted(
+            {*self.rules, *self.notices, *decided, *(message.rule for message in self.messages)} - writing_back
+        )
 
     def told(self) -> list[Delivery]:
         """Return the first and the latest message to each receiver, in order."""
         by_receiver: dict[tuple[str, str], list[str]] = {}
-        for each in self.messages:
-            by_receiver.setdefault((each.receiver, "" if each.receiver else each.rule), []).append(each.notification_id)
+        for message in self.messages:
+            by_receiver.setdefault((message.receiver, "" if message.receiver else message.rule), []).append(
+                message.notification_id
+            )
         chosen = {name for names in by_receiver.values() for name in (names[0], names[-1])}
-        return [each for each in self.messages if each.notification_id in chosen]
+        return [message for message in self.messages if message.notification_id in chosen]
 
     def next(self) -> list[Finding]:
         """Return the predicted notifications, including those that will find no recipient."""
@@ -77,8 +81,8 @@ class NotificationSummary:
     def _explain_from_notice(self, notice: Notice) -> list[Finding]:
         log = log_of(notice)
         present = [each for each in self.foreseen if each.rule == notice.rule and each.t == self.now]
-        found = [*(each for each in log if each.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
-        has_notified = notice.recipients or any(each.rule == notice.rule for each in self.messages)
+        found = [*(entry for entry in log if entry.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
+        has_notified = notice.recipients or any(message.rule == notice.rule for message in self.messages)
         # If people were notified, the end of the problem needs no explanation.
         hidden = (*_SHOWN_AS_MESSAGES, "ok") if has_notified else _SHOWN_AS_MESSAGES
         found = [each for each in found if each.reason not in hidden]
@@ -86,7 +90,7 @@ class NotificationSummary:
 
     def _explain_from_events(self, rule: str) -> list[Finding]:
         """Return why a notification rule sent nothing, from the decisions that were logged with the alarm's events."""
-        sent = max((each.created for each in self.messages if each.rule == rule), default=None)
+        sent = max((message.created for message in self.messages if message.rule == rule), default=None)
         t, last = next(((t, each) for t, each in self._decisions()[::-1] if each.rule == rule), (0.0, None))
         present = self._current_hold(rule)
         if last is None:
@@ -116,9 +120,9 @@ class NotificationSummary:
 def label_cause_messages(messages: Iterable[Delivery], alarm: Alarm) -> list[Delivery]:
     """Label the messages about an alarm's cause with the cause's name, and with whether they predate the alarm."""
     name = "" if alarm.cause is None else alarm.cause.name
-    return [structs.replace(each, through=name, earlier=each.created < alarm.created) for each in messages]
+    return [structs.replace(message, through=name, earlier=message.created < alarm.created) for message in messages]
 
 
 def rules_that_grouped(notices: Sequence[Notice]) -> Iterator[str]:
     """Yield the ids of the rules that reported an alarm only as part of the message about its cause."""
-    return (each.rule for each in notices if any(entry.verdict.reason == "folded" for entry in each.log))
+    return (notice.rule for notice in notices if any(entry.verdict.reason == "folded" for entry in notice.log))

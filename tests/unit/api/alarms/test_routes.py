@@ -157,7 +157,7 @@ def test_action_parameters_are_copied_into_its_event(api):
     api.database.documents["a1"] = alarm()
     assert api.post("/api/v1/alarms/a1/snooze", {"duration": 60}, "operator").status_code == 202
     assert api.post("/api/v1/alarms/a1/changestate", {"state": 3}, "operator").status_code == 202
-    assert [(each.get("duration"), each.get("state")) for each in api.broker.events] == [(60.0, None), (None, 3)]
+    assert [(event.get("duration"), event.get("state")) for event in api.broker.events] == [(60.0, None), (None, 3)]
 
 
 @pytest.mark.parametrize(
@@ -258,7 +258,7 @@ def test_an_action_that_is_not_confirmed_can_be_sent_again_under_its_id(api):
     api.broker.away = ""
     again = api.post("/api/v1/alarms/a1/comment", {"message": "once", "event_id": "id1"}, "operator")
     assert again.json["data"] == [{"alarm_id": "a1", "event_id": "id1", "status": "accepted"}]
-    assert [each["event_id"] for each in api.broker.events] == ["id1"]
+    assert [event["event_id"] for event in api.broker.events] == ["id1"]
 
 
 STEPS = [

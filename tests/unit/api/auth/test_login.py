@@ -114,7 +114,7 @@ class TestLogin:
         login(api)
         assert len(api.database.sessions) == 3
         assert api.call("POST", "/api/v1/logout?everywhere=true", None).status_code == 200
-        assert [each["user"] for each in api.database.sessions.values()] == ["bob"]
+        assert [session["user"] for session in api.database.sessions.values()] == ["bob"]
         assert api.call("POST", "/api/v1/logout?everywhere=true", None).status_code == 200
 
     def test_logging_out_without_a_session_is_no_error(self, api):

@@ -64,7 +64,7 @@ class TestClients:
     def test_recovered_alarm_is_not_listed_as_an_alert(self, api):
         assert [each["labels"]["alertname"] for each in api.get("/api/v2/alerts").json] == ["a", "b"]
         groups = api.get("/api/v2/alerts/groups?silenced=false").json
-        assert [(each["labels"], len(each["alerts"])) for each in groups] == [({"alertname": "a"}, 1)]
+        assert [(group["labels"], len(group["alerts"])) for group in groups] == [({"alertname": "a"}, 1)]
         assert api.get("/api/v2/receivers").json == [{"name": "canopsis"}]
         assert api.get("/api/v2/alerts?receiver=other").json == []
         assert len(api.get('/api/v2/alerts?filter="alertname"="a"').json) == 1
@@ -72,16 +72,16 @@ class TestClients:
     def test_silence_falls_back_to_snoozing_without_the_maintenance_window_right(self, api):
         answer = api.post("/api/v2/silences", SILENCE, "bob")
         assert answer.status_code == 200
-        events = [(each["event_type"], each["resource"], each["output"]) for each in published_events(api)]
+        events = [(event["event_type"], event["resource"], event["output"]) for event in published_events(api)]
         assert events == [("unsnooze", "b", "later"), ("snooze", "a", "later"), ("snooze", "b", "later")]
-        assert {each["duration"] for each in published_events(api) if each["event_type"] == "snooze"} == {3600 * 24}
+        assert {event["duration"] for event in published_events(api) if event["event_type"] == "snooze"} == {3600 * 24}
         snooze = SnoozeMark("bob", "later", NOW, NOW + 3600 * 24)
         assert answer.json == {"silenceID": id_of(snooze)}
 
     @pytest.mark.parametrize(("comment", "expected_text"), [("later", "later (ann)"), ("", "(ann)")])
     def test_silence_records_its_creator_when_different_from_the_caller(self, api, comment, expected_text):
         answer = api.post("/api/v2/silences", SILENCE | {"createdBy": "ann", "comment": comment}, "bob")
-        assert {each["output"] for each in published_events(api)} == {expected_text}
+        assert {event["output"] for event in published_events(api)} == {expected_text}
         assert answer.json == {"silenceID": id_of(SnoozeMark("bob", expected_text, NOW, NOW + 3600 * 24))}
 
     def test_alarms_that_were_snoozed_together_are_one_silence(self, api):
@@ -90,7 +90,7 @@ class TestClients:
         assert api.get(f"/api/v2/silence/{silence['id']}").json == silence
         assert api.get("/api/v2/alerts").json[1]["status"]["silencedBy"] == [silence["id"]]
         assert api.call("DELETE", f"/api/v2/silence/{silence['id']}").status_code == 200
-        assert [(each["event_type"], each["resource"]) for each in published_events(api)] == [("unsnooze", "b")]
+        assert [(event["event_type"], event["resource"]) for event in published_events(api)] == [("unsnooze", "b")]
 
     @pytest.mark.parametrize(
         ("changed", "status", "expected_text"),
@@ -154,7 +154,7 @@ def test_labels_prefer_alarm_fields_over_infos_and_infos_over_tags():
 def test_matcher_pattern_selects_the_alarms_whose_labels_match(name):
     texts = ["", "ops", "db", "lyon", "web1", "disk", "warning", "a|b"]
     expressions = [*texts, ".*", ".+", "^(ops|lyon)$", "^o.s$|^l.*", "(?i)^OPS", r"a\.b|a\|b", "ops|", "[^o].*", "w.*"]
-    for value, is_regex in [*((each, False) for each in texts), *((each, True) for each in expressions)]:
+    for value, is_regex in [*((text, False) for text in texts), *((expression, True) for expression in expressions)]:
         for is_equal in (True, False):
             matcher = Matcher(name, value, is_regex, is_equal)
             values = (labels_of(each).get(name, "") for each in LABELLED)

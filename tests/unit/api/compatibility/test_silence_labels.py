@@ -35,7 +35,7 @@ def receive(alarm: Alarm | None, labels: dict[str, str], status: str = "firing",
 
 
 def covers(alarm: Alarm, *matchers: str) -> bool:
-    wanted = SubmittedSilence(matchers=[read(each) for each in matchers], ends_at="")
+    wanted = SubmittedSilence(matchers=[read(matcher) for matcher in matchers], ends_at="")
     stored = window_of(wanted, NOW, NOW + 60, {}) | {"id": "silence"}
     assert matchers_of(stored) == wanted.matchers
     return pattern.compile(parse(MaintenanceWindow, stored).selector())(alarm)

@@ -124,7 +124,7 @@ def test_the_listed_headings_of_a_page_are_its_rendered_headings_and_not_the_com
     page = "users-and-logins.md"
     listed = [each["path"] for each in api.get(f"{console.PAGE}/manual-headings", None).json["data"]]
     _title, *anchors = re.findall(r'<h\d id="([^"]+)"', manual.render(page)[1])
-    assert [path for path in listed if path.startswith(page)] == [page, *(f"{page}#{each}" for each in anchors)]
+    assert [path for path in listed if path.startswith(page)] == [page, *(f"{page}#{anchor}" for anchor in anchors)]
 
 
 def test_repeated_headings_of_the_manual_get_numbered_anchors():

@@ -105,11 +105,11 @@ def test_atomic_batch_is_rejected_if_any_event_is_invalid(api, path):
     problem = answer.json
     assert (problem["index"], problem["field"], problem["value"]) == (1, "state", "7")
     assert problem["refused"] == 2
-    assert [(each["index"], each["field"], each["status"]) for each in problem["errors"]] == [
+    assert [(error["index"], error["field"], error["status"]) for error in problem["errors"]] == [
         (1, "state", "refused"),
         (2, "component", "refused"),
     ]
-    assert all(each["allowed"] for each in problem["errors"])
+    assert all(error["allowed"] for error in problem["errors"])
     assert api.post(f"{path}?atomic=true", [event(), event()], "operator").status_code == 202
 
 

@@ -43,7 +43,7 @@ def group(api):
 
 
 def published_fields(api: Api, *fields: str) -> list[Any]:
-    return [tuple(each.get(name) for name in fields) if fields else each["alarm_id"] for each in api.broker.events]
+    return [tuple(event.get(name) for name in fields) if fields else event["alarm_id"] for event in api.broker.events]
 
 
 def test_grouped_list_reports_both_row_and_alarm_counts(api):
@@ -68,7 +68,7 @@ def test_a_group_action_is_flagged_as_inherited_only_on_the_grouped_alarms(api, 
     bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
     api.post(f"/api/v1/alarms/{path}", ALL | bulk)
     api.post("/api/v1/alarms/a/ack", ALL)
-    marked = [(each["alarm_id"], "with_cause" in each) for each in api.broker.events]
+    marked = [(event["alarm_id"], "with_cause" in event) for event in api.broker.events]
     assert marked == [("sw", False), ("a", True), ("b", True), ("a", False)]
 
 
@@ -123,7 +123,7 @@ def test_a_retried_group_action_reuses_the_event_id_of_each_alarm(api):
     failed = api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once"}).json
     api.broker.away = ""
     api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once", "event_id": failed["event_id"]})
-    ids = [each["event_id"] for each in api.broker.events]
+    ids = [event["event_id"] for event in api.broker.events]
     assert (ids, len(set(ids))) == ([each["event_id"] for each in failed["data"]], 4)
 
 
@@ -132,7 +132,7 @@ def test_bulk_task_deduplicates_members_and_fails_only_for_explicitly_listed_ala
     [task] = api.post(BULK, body).json["data"]
     assert published_fields(api) == ["sw", "a", "b"]
     assert task["alarm_ids"] == ["sw", "a", "b", "past", "none"]
-    assert [each["alarm_id"] for each in task["failures"]] == ["past", "none"]
+    assert [failure["alarm_id"] for failure in task["failures"]] == ["past", "none"]
     first = published_fields(api, "alarm_id", "event_id")
     api.broker.published.clear()
     api.database.documents["a"]["ack"] = MARK

@@ -82,7 +82,7 @@ def test_dry_run_previews_notifications_without_sending_them(api, stored):
     stored += [rule("stored"), rule("other", pattern={"component": "db"}), rule("replaced", on=["ack"])]
     new = [rule("replaced", body="{{ output }}"), rule("bad", body="{{ nothing }}")]
     previews = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new}, "operator").json["data"]
-    assert [(each["rule"], each["on"]) for each in previews] == [
+    assert [(preview["rule"], preview["on"]) for preview in previews] == [
         (name, ["opened", "resolve"]) for name in ("bad", "replaced", "stored")
     ]
     assert "undefined value" in previews[0]["failure"]
@@ -119,8 +119,8 @@ def test_rule_test_message_goes_to_all_current_recipients(api, stored):
     stored.append({"id": "void", "pattern": {"state": 2}, "to": ["rota:ops/2", "alarm:team"]})
     queued = api.post(f"{PATH}/ops/test").json["data"]
     rows = [write.document for (write,) in api.database.calls_of(notifications.add)]
-    assert queued == [{"notification_id": each["_id"], "receiver": each["receiver"]} for each in rows]
-    assert [(each["rule"], each["receiver"]) for each in rows] == [("ops", "chat"), ("ops", "ann@example.org")]
+    assert queued == [{"notification_id": row["_id"], "receiver": row["receiver"]} for row in rows]
+    assert [(row["rule"], row["receiver"]) for row in rows] == [("ops", "chat"), ("ops", "ann@example.org")]
     answer = api.post(f"{PATH}/void/test")
     assert answer.status_code == 409
     assert "nobody is on call for rota:ops/2; alarm:team names nobody" in answer.json["detail"]

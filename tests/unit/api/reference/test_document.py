@@ -40,14 +40,14 @@ def test_document_lists_every_route(api, served):
 
 
 def test_document_lists_the_query_parameters_of_handlers(served):
-    names = {each["name"] for each in served["paths"]["/api/v1/alarms"]["get"]["parameters"]}
+    names = {parameter["name"] for parameter in served["paths"]["/api/v1/alarms"]["get"]["parameters"]}
     assert {"show", "state", "search", "sort", "limit", "after"} <= names
 
 
 def test_every_path_placeholder_is_declared_as_a_parameter(served):
     for path, calls in served["paths"].items():
         for call in calls.values():
-            named = {each["name"] for each in call["parameters"] if each["in"] == "path"}
+            named = {parameter["name"] for parameter in call["parameters"] if parameter["in"] == "path"}
             assert named == set(re.findall(r"{(\w+)}", path))
 
 
@@ -213,7 +213,7 @@ def test_event_schema_accepts_events_that_normalise_without_warnings(facts):
     assert list(EVENT.iter_errors(sent)) == []
 
 
-PARAMETERS = {each.name: each for endpoint in ENDPOINTS for each in endpoint.parameters}
+PARAMETERS = {parameter.name: parameter for endpoint in ENDPOINTS for parameter in endpoint.parameters}
 WRONG = [
     ("from", ["", "yesterday", "2026-02-28", "2026-13-01T00:00:00Z", "2026-02-28T12:00:00 01:00", "-5", "-5y", "1e9"]),
     ("interval", ["", "5 x", "-5m", "5y", "1e3"]),

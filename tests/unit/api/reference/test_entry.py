@@ -55,7 +55,7 @@ def test_application_uses_the_settings_in_webserver_conf(prefix):
     assert "metrics" not in site.settings.services
     assert "status" not in site.settings.services
     assert "alarms" in site.settings.services
-    assert [type(each) for each in site.providers] == [AuthKeys]
+    assert [type(provider) for provider in site.providers] == [AuthKeys]
 
 
 def test_application_uses_the_outbound_proxy_of_the_host(prefix, request):

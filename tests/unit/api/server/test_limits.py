@@ -164,7 +164,7 @@ class TestWorker:
             return SimpleNamespace(address=address, since=since, timeout=None)
 
         many = [conn("a", 5.0), conn("b", 1.0), conn("a", 3.0), conn("a", 4.0)]
-        assert [(each.address, each.since) for each in connections_to_drop(many, 3)] == [
+        assert [(connection.address, connection.since) for connection in connections_to_drop(many, 3)] == [
             ("a", 3.0),
             ("a", 4.0),
             ("b", 1.0),

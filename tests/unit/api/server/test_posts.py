@@ -27,7 +27,7 @@ def test_posts_with_identical_headers_keep_their_own_body_and_client_address():
     reader = new_reader()
     posts = [read(reader, HEAD + b"one", 1), read(reader, HEAD + b"two", 2)]
     requests = [post.own_request() for post in posts]
-    assert [(each.body.read(), each.peer_addr[1]) for each in requests] == [(b"one", 1), (b"two", 2)]
+    assert [(request.body.read(), request.peer_addr[1]) for request in requests] == [(b"one", 1), (b"two", 2)]
 
 
 def test_an_incomplete_or_pipelined_post_bypasses_the_header_cache():

@@ -121,7 +121,7 @@ class TestShipped:
     def test_manual_documents_every_metric(self):
         text = (DOCS / "monitoring-canopsis.md").read_text()
         for figure in METRICS:
-            labels = ", ".join(f"`{each}`" for each in figure.labels)
+            labels = ", ".join(f"`{label}`" for label in figure.labels)
             assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.description} |" in text
 
     @pytest.mark.parametrize("name", ["rules.yml", "dashboard.json"])
@@ -140,5 +140,5 @@ class TestShipped:
 def _expressions(found: Any) -> list[str]:
     if isinstance(found, dict):
         own = [found["expr"]] if "expr" in found else []
-        return own + [each for value in found.values() for each in _expressions(value)]
-    return [each for value in found for each in _expressions(value)] if isinstance(found, list) else []
+        return own + [expression for value in found.values() for expression in _expressions(value)]
+    return [expression for value in found for expression in _expressions(value)] if isinstance(found, list) else []

@@ -102,7 +102,9 @@ class TestStatus:
         api = working()
         api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
         [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert [(each["severity"], each["where"]) for each in found["problems"]] == [("warning", "source nagios/n1")]
+        assert [(problem["severity"], problem["where"]) for problem in found["problems"]] == [
+            ("warning", "source nagios/n1")
+        ]
         assert found["silent_sources"] == [{"connector": "nagios", "connector_name": "n1", "silent_since": 17.0}]
         assert (found["healthy"], found["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
 
@@ -126,7 +128,7 @@ class TestStatus:
         bob = InactiveContact("bob", "Bob", "bob", "disabled", (Dependent("notification-rule", "night"),))
         api.database.answers[inactive_contacts.find_in_use] = lambda _now: [bob]
         [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert [f"{each['where']}: {each['what']}" for each in found["problems"]] == [
+        assert [f"{problem['where']}: {problem['what']}" for problem in found["problems"]] == [
             "mail to ann@example.org: the latest notification was not delivered: 550 no such user",
             "receiver chat: the latest notification has been retried for minutes: 503",
             "contact Bob: is not notified, because the user bob is disabled. This affects: notification rule night",

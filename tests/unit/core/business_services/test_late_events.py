@@ -166,7 +166,7 @@ def test_an_unexcused_warning_counts_by_the_terms_of_the_sla():
 
 def test_each_partition_gets_one_checkpoint():
     events = checkpoint_events(8, NOW)
-    assert sorted(partition_of(id_of(each.component, each.resource), 8) for each in events) == list(range(8))
+    assert sorted(partition_of(id_of(event.component, event.resource), 8) for event in events) == list(range(8))
     assert (list(find_checkpoints(events, 8).values()), find_checkpoints([check()], 8)) == ([NOW] * 8, {})
 
 

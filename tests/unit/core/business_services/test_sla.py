@@ -66,7 +66,7 @@ def test_totals_use_the_sla_version_in_effect_at_each_time():
 
 def test_a_correction_removes_time_from_an_outage_unless_it_was_withdrawn():
     history = History([Version(since=0)], [Transition(0, CRITICAL)], [correction(2, 6), correction(4, 6, "measured")])
-    assert [(each[0].start, each[-1].stop) for each in outages(history.pieces(Period(0, 9)))] == [(0, 2), (4, 9)]
+    assert [(outage[0].start, outage[-1].stop) for outage in outages(history.pieces(Period(0, 9)))] == [(0, 2), (4, 9)]
 
 
 def test_only_a_correction_made_after_the_period_ended_adds_a_report_revision():

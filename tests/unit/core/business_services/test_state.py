@@ -87,7 +87,7 @@ def test_a_pattern_that_matches_nothing_is_unknown_with_the_reason():
     graph = Graph([service(members=[{"pattern": {"infos.pool": "web"}}], needs="any")])
     graph.settle()
     health = health_of(graph, graph.nodes["shop"], {})
-    assert (health.state, [each.no_data for each in health.members]) == (3, ["empty"])
+    assert (health.state, [member.no_data for member in health.members]) == (3, ["empty"])
     assert '{"infos.pool": "web"} has no data (the pattern matches nothing)' in health.output
 
 

@@ -144,7 +144,11 @@ def test_regexes_built_from_a_scopes_hosts_match_exactly_those_hosts():
     names = [f"web.{number}" for number in range(2000)]
     expressions = Members(frozenset(names[::2])).expressions
     assert len(expressions) > 1
-    found = [name for name in (*names, "webx2") if any(re.search(each, id_of(name, "disk")) for each in expressions)]
+    found = [
+        name
+        for name in (*names, "webx2")
+        if any(re.search(expression, id_of(name, "disk")) for expression in expressions)
+    ]
     assert found == names[::2]
     assert Members().expressions == ()
 

@@ -84,7 +84,7 @@ def test_flexible_downtime_covers_start_to_end_with_a_warning(fixed):
 
 def test_window_id_depends_on_source_entity_and_downtime_id():
     others = ({}, {"connector_name": "Other"}, {"component": "web2"}, {"resource": "disk"}, {"downtime_id": 18})
-    assert len({window_id(downtime(**each)) for each in others}) == len(others)
+    assert len({window_id(downtime(**other)) for other in others}) == len(others)
     assert window_id(downtime(downtime_id="17", end=0)) == window_id(downtime())
 
 

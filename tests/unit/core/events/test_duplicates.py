@@ -47,5 +47,5 @@ def test_the_original_is_read_from_an_id_that_an_earlier_release_derived():
 
 
 def test_events_of_different_types_are_never_duplicates():
-    assert len({content_of(each) for each in EVENTS}) == len(EVENTS)
+    assert len({content_of(event) for event in EVENTS}) == len(EVENTS)
     assert isinstance(EVENTS[0], Check)

@@ -30,7 +30,7 @@ def test_time_left_decreases_with_the_age_of_the_report():
 
 def test_forecasts_are_sorted_by_urgency_with_one_entry_for_the_queues():
     reports = [("h1", Limit("memory")), ("h2", Limit("memory")), ("h1", Limit("queue")), ("h2", Limit("queue", "", 5))]
-    found = forecast.soonest_first(forecast.build_forecast(*each) for each in reports)
+    found = forecast.soonest_first(forecast.build_forecast(*report) for report in reports)
     assert [(each.problem().where, each.left) for each in found] == [
         ("the broker", 5),
         ("host h1", None),

@@ -20,7 +20,7 @@ RUN = replace(manual_run(), name="Clean up")
 
 
 def rows(entries):
-    return [(timeline.format_label(each, ENGLISH), each.who, each.text) for each in entries]
+    return [(timeline.format_label(entry, ENGLISH), entry.who, entry.text) for entry in entries]
 
 
 def test_state_changes_and_actions_are_copied():
@@ -29,7 +29,7 @@ def test_state_changes_and_actions_are_copied():
 
 
 def test_copying_again_adds_no_entries():
-    assert len({each.id for each in timeline.copy_steps(COPY, ALARM.steps * 2)}) == 3
+    assert len({step.id for step in timeline.copy_steps(COPY, ALARM.steps * 2)}) == 3
 
 
 def test_the_alarm_of_a_business_service_brings_that_service_and_those_above_it():

@@ -44,7 +44,7 @@ class Life:
     def __init__(self, windows=(), flaps=None, delays=()):
         made = build_rule_set(maintenance_window.KIND, windows, {})
         limits = build_rule_set(flapping_rule.KIND, [] if flaps is None else [ALL | flaps], {})
-        self.rules = TimingRules(made, limits, build_rule_set(delay_rule.KIND, [ALL | each for each in delays], {}))
+        self.rules = TimingRules(made, limits, build_rule_set(delay_rule.KIND, [ALL | delay for delay in delays], {}))
         self.alarm, self.known, self.t, self.count, self.announced = None, UNKNOWN, 0.0, 0, []
 
     def apply(self, event):
@@ -221,7 +221,7 @@ def test_renewed_stealthy_status_adds_no_status_step():
     life.alarm = msgspec.structs.replace(life.alarm, status=2)
     before = len(life.alarm.steps)
     assert life.checks(0).status == 2
-    assert [each.type for each in life.alarm.steps[before:]] == ["statedec"]
+    assert [step.type for step in life.alarm.steps[before:]] == ["statedec"]
 
 
 def test_a_heartbeat_has_the_entity_id_of_a_service_on_its_host():

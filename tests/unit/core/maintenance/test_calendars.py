@@ -25,7 +25,7 @@ CUSTOM += " END:DAYLIGHT END:VTIMEZONE"
 
 def ics(*events, head=""):
     """Build a calendar. Spaces separate lines, and ``~`` stands for a space."""
-    inner = " ".join(f"BEGIN:VEVENT UID:u {each} END:VEVENT" for each in events)
+    inner = " ".join(f"BEGIN:VEVENT UID:u {event} END:VEVENT" for event in events)
     return "\r\n".join(f"BEGIN:VCALENDAR {head} {inner} END:VCALENDAR".split()).replace("~", " ")
 
 
@@ -139,7 +139,7 @@ def test_updated_event_keeps_window_fields_that_the_calendar_lacks():
 )
 def test_invalid_event_is_reported_without_affecting_others(event, expected_text):
     content = ics(event, head=f"{CUSTOM} BEGIN:VEVENT UID:good {WEEKLY} END:VEVENT")
-    good, bad = sorted(each.problem for each in entries_of(content, "").values())
+    good, bad = sorted(entry.problem for entry in entries_of(content, "").values())
     assert (good, expected_text in bad) == ("", True), bad
 
 
@@ -167,7 +167,7 @@ def test_line_ends_folds_and_text_around_the_calendar_change_nothing():
 
 
 def starts(*events, timezone="UTC", head="", there=None):
-    return [each[:11] for each in periods(imported(ics(*events, head=head), timezone, there))]
+    return [period[:11] for period in periods(imported(ics(*events, head=head), timezone, there))]
 
 
 MONDAYS = "DTSTART;VALUE=DATE:20260302 RRULE:FREQ=WEEKLY;BYDAY=MO;UNTIL="
@@ -175,7 +175,7 @@ OUTLOOK_MOVED = "RECURRENCE-ID;TZID=Romance~Standard~Time:20260309T000000 DTSTAR
 
 
 def days(windows, zone):
-    found = sorted(each.start for window in windows.values() for each in schedule_of(window).periods(0))
+    found = sorted(period.start for window in windows.values() for period in schedule_of(window).periods(0))
     return [datetime.fromtimestamp(each, ZoneInfo(zone)).day for each in found]
 
 
@@ -256,7 +256,7 @@ def test_events_with_the_same_uid_and_version_are_all_imported():
 def test_the_later_dtstamp_wins_between_events_with_the_same_sequence_number():
     content = ics(f"{ONCE} DTSTAMP:20260302T080000Z", f"{WEEKLY} DTSTAMP:20260301T080000Z")
     assert periods(imported(content)) == ["03-10 22:00 4h"]
-    assert ["other versions" in each.note for each in entries_of(content, "").values()] == [True]
+    assert ["other versions" in entry.note for entry in entries_of(content, "").values()] == [True]
 
 
 def test_unfolded_description_lines_stay_in_the_description():
@@ -273,7 +273,7 @@ def test_unfolded_description_lines_stay_in_the_description():
 def test_an_event_of_no_length_is_left_out_with_a_note(end):
     content = ics(f"DTSTART:20260310T220000Z {end}")
     assert imported(content) == {}
-    assert ["no length" in each.note for each in entries_of(content, "").values()] == [True]
+    assert ["no length" in entry.note for entry in entries_of(content, "").values()] == [True]
 
 
 def defined_zone(name, winter, summer, begins="BYDAY=-1SU;BYMONTH=3", ends="BYDAY=-1SU;BYMONTH=10"):
@@ -308,7 +308,7 @@ def test_a_zone_is_found_by_its_name_in_any_case_or_by_its_definition(name, expe
 
 def test_invalid_time_zone_definition_is_reported():
     content = ics("DTSTART;TZID=Odd:20260322T220000 DURATION:PT1H", head=defined_zone("Odd", "one", "two"))
-    assert ["TZID: 'Odd'" in each.problem for each in entries_of(content, "UTC").values()] == [True]
+    assert ["TZID: 'Odd'" in entry.problem for entry in entries_of(content, "UTC").values()] == [True]
 
 
 def from_17th(change):
@@ -348,7 +348,7 @@ A_DAY_LATER = from_17th("DTSTART:20260318T200000Z DURATION:PT1H")
     ],
 )
 def test_a_change_to_all_later_periods_splits_the_series(series, changes, expected):
-    assert [each[3:] for each in periods(imported(ics(f"{ONCE} {series}", *changes), "UTC"))] == expected
+    assert [period[3:] for period in periods(imported(ics(f"{ONCE} {series}", *changes), "UTC"))] == expected
 
 
 def test_a_series_change_that_the_rrule_cannot_express_is_rejected():
@@ -369,7 +369,7 @@ def test_a_reimported_event_counts_as_changed_if_its_times_differ_but_not_its_ti
     [(name, window)] = imported(ics(ONCE)).items()
     record = ImportRecord(Version(), digest_of(entries_of(ics(ONCE), "")[name]))
     events = (f"{ONCE} SUMMARY:new", ONCE.replace("4H", "5H"), f"{ONCE} RDATE:20260401T220000Z")
-    assert [is_unchanged(entries_of(ics(each), "")[name], record, window) for each in events] == [True, False, False]
+    assert [is_unchanged(entries_of(ics(event), "")[name], record, window) for event in events] == [True, False, False]
     assert not is_unchanged(entries_of(ics(ONCE), "")[name], record, None)
 
 

@@ -58,7 +58,7 @@ def test_leading_minus_is_literal_when_negation_is_unsupported():
 def test_info_search_matches_string_number_boolean_and_list_values(asked, found):
     [wanted] = search.of_infos(("a", each) for each in asked)
     values = [3, "3", "03", 1, True, "yes", ["3", "x"], None]
-    assert [each for each in values if pattern.compile(wanted)({"infos": {"a": each}})] == found
+    assert [value for value in values if pattern.compile(wanted)({"infos": {"a": value}})] == found
 
 
 def test_several_values_for_one_filter_are_combined_with_or():
@@ -82,7 +82,7 @@ def test_too_many_wildcards_are_refused():
 )
 def test_a_wildcard_crosses_whitespace_in_a_field_filter_but_not_in_a_word_search(asked, found):
     outputs = ["disk\nfull", "DISK é", "di k", 5, None]
-    assert [each for each in outputs if pattern.compile(asked)({"output": each})] == found
+    assert [output for output in outputs if pattern.compile(asked)({"output": output})] == found
 
 
 @pytest.mark.parametrize("operator", ["$like", "$word"])

@@ -50,7 +50,11 @@ def test_a_person_is_reported_only_if_a_page_or_reminder_may_not_reach_them(site
 
 def test_the_first_and_second_on_call_of_two_weeks_are_each_reported_once():
     findings = check(members=["ann", "bob", "cy", "dave"], broken=[MAIL])
-    assert [(each.name, each.start) for each in findings] == [("Ann", NOW), ("bob", NOW), ("cy", NOW + 7 * DAY)]
+    assert [(finding.name, finding.start) for finding in findings] == [
+        ("Ann", NOW),
+        ("bob", NOW),
+        ("cy", NOW + 7 * DAY),
+    ]
 
 
 def test_a_gap_is_reported_with_its_period():

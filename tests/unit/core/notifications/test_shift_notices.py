@@ -20,16 +20,16 @@ def announcements(rotas_by_hour):
         now = HANDOVER + hour * HOUR
         coming = list_primary_shifts(ops, now, HORIZON)
         known, sent[hour] = announce_handover(ops, known, coming=coming, names=NAMES, now=now)
-    return [(hour, each) for hour, notices in sent.items() for each in notices]
+    return [(hour, notice) for hour, notices in sent.items() for notice in notices]
 
 
 def notices_to_bob(rotas_by_hour):
     known, sent = None, {}
     for hour, ops in rotas_by_hour.items():
         now = HANDOVER + hour * HOUR
-        coming = [each for each in list_primary_shifts(ops, now, HORIZON) if each.contact == BOB.id]
+        coming = [shift for shift in list_primary_shifts(ops, now, HORIZON) if shift.contact == BOB.id]
         known, sent[hour] = notify_contact(BOB, known, coming=coming, zones={}, now=now, horizon=HORIZON)
-    return [(hour, each) for hour, notices in sent.items() for each in notices]
+    return [(hour, notice) for hour, notices in sent.items() for notice in notices]
 
 
 def test_a_handover_is_announced_once():

@@ -10,7 +10,7 @@ FIRST = Message("n1", "one", ("opened",), "sw1 is down", None, {"alarm_id": "a1"
 def test_the_ticket_deduplication_key_depends_only_on_alarm_and_destination():
     assert replace(FIRST, id="n2", rule="two", happened=("resolve",), subject="over").mark == FIRST.mark
     others = (replace(FIRST, alert={"alarm_id": "a2"}), replace(FIRST, destination="receiver:other"))
-    assert FIRST.mark not in {each.mark for each in others}
+    assert FIRST.mark not in {other.mark for other in others}
 
 
 def test_the_ticket_deduplication_key_is_stable_across_releases():

@@ -20,9 +20,9 @@ def covered(hours, holidays, *days):
     rota = parse(Rota, fields | {"hours": hours, "holidays": holidays})
     shifts = between(rota, *(datetime.fromisoformat(day).replace(tzinfo=PARIS).timestamp() for day in days))
     return [
-        " to ".join(f"{datetime.fromtimestamp(edge, PARIS):%d %b %H}" for edge in (each.start, each.stop))
-        for each in shifts
-        if each.contacts
+        " to ".join(f"{datetime.fromtimestamp(edge, PARIS):%d %b %H}" for edge in (shift.start, shift.stop))
+        for shift in shifts
+        if shift.contacts
     ]
 
 

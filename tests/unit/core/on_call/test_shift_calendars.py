@@ -30,7 +30,7 @@ OPS = {"id": "ops", "members": ["alice", "zoe", "ajones"], "start": "2026-03-23T
 
 
 def file_of(*events):
-    return "\n".join(["BEGIN:VCALENDAR", *(f"BEGIN:VEVENT\n{each}\nEND:VEVENT" for each in events), "END:VCALENDAR"])
+    return "\n".join(["BEGIN:VCALENDAR", *(f"BEGIN:VEVENT\n{event}\nEND:VEVENT" for event in events), "END:VCALENDAR"])
 
 
 def import_shifts(content, days=366, **aliases):
@@ -41,7 +41,7 @@ def import_shifts(content, days=366, **aliases):
 
 
 def spans(overrides):
-    return [(each.contact, f"{each.start:%m-%d %H}", f"{each.stop:%m-%d %H}") for each in overrides]
+    return [(override.contact, f"{override.start:%m-%d %H}", f"{override.stop:%m-%d %H}") for override in overrides]
 
 
 @pytest.mark.parametrize(
@@ -100,8 +100,8 @@ def test_calendar_event_is_matched_to_a_contact(lines, contact):
 )
 def test_invalid_event_is_rejected_without_affecting_others(lines, reason):
     overrides, results = import_shifts(file_of(f"UID:1\n{lines}", f"UID:2\n{TIMES}\nSUMMARY:ajones"))
-    assert [each.contact for each in overrides] == ["ajones"]
-    assert [reason in each.reason for each in results if each.outcome == "refused"] == [True]
+    assert [override.contact for override in overrides] == ["ajones"]
+    assert [reason in result.reason for result in results if result.outcome == "refused"] == [True]
 
 
 def test_recurring_shifts_respect_dst_moves_and_exceptions():
@@ -123,7 +123,7 @@ def test_overlapping_shifts_are_resolved_by_higher_layer_and_then_by_later_start
         ([f"{night}\nSUMMARY:zoe", f"{TIMES}\nSUMMARY:alice"], "zoe"),
         ([f"{TIMES}\nSUMMARY:[L2] alice", f"{night}\nSUMMARY:[L1] zoe"], "alice"),
     ):
-        overrides, _ = import_shifts(file_of(*(f"UID:shared\n{each}" for each in events)))
+        overrides, _ = import_shifts(file_of(*(f"UID:shared\n{event}" for event in events)))
         assert (len(overrides), on_call(Rota(id="x", overrides=overrides), NOW + 5 * DAY)) == (2, [first])
 
 
@@ -155,11 +155,11 @@ def events(content):
 
 def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
     rota = parse(Rota, OPS | {"hours": ["Mon-Fri 18:00-09:00"]})
-    content = calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW)
+    content = calendar_export.of_rota(rota, {contact.id: contact.name for contact in CONTACTS}, NOW)
     assert events(content)[1] == ("Nobody on call - ops", "03-13 17", "03-14 08")
-    assert content == calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW + DAY - 1)
+    assert content == calendar_export.of_rota(rota, {contact.id: contact.name for contact in CONTACTS}, NOW + DAY - 1)
     overrides, results = import_shifts(content)
-    assert [each.outcome for each in results] == ["skipped", "matched", "matched", "matched"]
+    assert [result.outcome for result in results] == ["skipped", "matched", "matched", "matched"]
     firsts = [
         [(each.start, each.stop, each.contacts[0]) for each in between(one, NOW, NOW + 100 * DAY) if each.contacts]
         for one in (rota, Rota(id="copy", overrides=overrides))

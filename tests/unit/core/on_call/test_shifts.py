@@ -150,15 +150,15 @@ def test_members_rotate_in_order_for_any_rota_hours(every, hours, start_hour):
     typed = {"every": every, "hours": hours, "start": datetime.fromtimestamp(start, UTC), "timezone": "UTC"}
     found = rota(**typed, members=[f"m{number}" for number in range(11)], turns="covered")
     shifts = [each for each in between(found, start, start + 22 * DAY) if each.contacts]
-    order = [name for name, _ in groupby(each.contacts[0] for each in shifts)]
+    order = [name for name, _ in groupby(shift.contacts[0] for shift in shifts)]
     assert order == [f"m{number % 11}" for number in range(len(order))]
-    assert all(on_call(found, each.start) == each.contacts == on_call(found, each.stop - 1) for each in shifts)
+    assert all(on_call(found, shift.start) == shift.contacts == on_call(found, shift.stop - 1) for shift in shifts)
 
 
 def test_a_monthly_turn_changes_on_the_same_day_or_on_the_last():
     found = rota(start="2026-01-31T09:00", every="1mo")
     shifts = between(found, at("2026-02-01T00:00Z"), at("2026-05-01T00:00Z"))
-    assert [f"{each.contacts[0]} {datetime.fromtimestamp(each.start, UTC):%m-%d %H}" for each in shifts] == [
+    assert [f"{shift.contacts[0]} {datetime.fromtimestamp(shift.start, UTC):%m-%d %H}" for shift in shifts] == [
         *("a 02-01 00", "b 02-28 08", "c 03-31 07", "a 04-30 07")
     ]
     quarterly = rota(start="2026-01-01T09:00", every="3 months")
@@ -234,7 +234,7 @@ def test_removing_an_override_keeps_its_elapsed_part():
         make_override("declared", 2, 4, by=""),
         make_override("later", 5, 6),
     ]
-    gone = [each for one in there for each in overrides.find_overrides(there, overrides.id_of(one), 3 * DAY)]
+    gone = [override for one in there for override in overrides.find_overrides(there, overrides.id_of(one), 3 * DAY)]
     assert overrides.remove_overrides(there, gone, 3 * DAY) == [
         make_override("past", 1, 2),
         make_override("running", 2, 3),

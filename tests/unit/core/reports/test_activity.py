@@ -23,7 +23,7 @@ def at(clock):
 
 def summed(*pages, since="00:00", contacts=(ANN,)):
     found = [Page(at(clock), destination, "", [{"entity_id": "component:db"}]) for clock, destination in pages]
-    by_id = {each.id: each for each in contacts}
+    by_id = {contact.id: contact for contact in contacts}
     return sum_pages(found, at(since), contacts=by_id, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)[EVERYTHING]
 
 

@@ -116,7 +116,7 @@ def test_entities_outside_the_scope_of_the_reader_are_left_out(title):
 
 def test_an_sla_is_reported_as_on_track_rather_than_met_until_its_period_ends():
     figures = june_figures(792), june_figures(793), june_figures(0, now=JUNE + DAY), june_figures(0, now=JUNE)
-    met, *others = rows("SLA", sla=[SlaResult(each, june_figures(793)) for each in figures])
+    met, *others = rows("SLA", sla=[SlaResult(figure, june_figures(793)) for figure in figures])
     assert met == ["shop", "99.900% (99.899%)", "99.9%", "13 min 12 s (13 min 13 s)", "Met", "Missed"]
     assert [row[-2] for row in others] == ["Missed", "On track", UNKNOWN]
 

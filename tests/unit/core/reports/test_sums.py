@@ -53,7 +53,7 @@ def test_an_alarm_group_counts_as_one_incident_for_each_team_involved():
 
 def test_outages_are_the_ten_longest_critical_incidents_and_those_that_still_last():
     sums = summed(alarm(worst=1), alarm(state=2), *(alarm(step("statedec", t)) for t in range(1, 13)))
-    assert [each.stop for each in sums[EVERYTHING].outages] == [*range(12, 2, -1), None]
+    assert [outage.stop for outage in sums[EVERYTHING].outages] == [*range(12, 2, -1), None]
 
 
 @pytest.mark.parametrize(

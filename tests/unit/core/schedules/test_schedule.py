@@ -141,7 +141,7 @@ def test_finite_recurrence_has_no_periods_after_its_end(end):
 
 def test_schedule_supports_single_and_open_ended_periods():
     once = schedule("2026-10-25T02:30", "2026-10-25T02:30")
-    assert [shown(each) for each in once.periods(0)] == ["02:30+02 to 02:30+01"]
+    assert [shown(period) for period in once.periods(0)] == ["02:30+02 to 02:30+01"]
     assert (list(once.periods(once.end())), once.next(once.end())) == ([], None)
     endless = schedule("2026-10-25T02:30:00+02:00", "2026-10-25T02:10:00+01:00", "FREQ=DAILY")
     assert (endless.end(), endless.next(1e12)) == (inf, None)

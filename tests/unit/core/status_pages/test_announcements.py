@@ -29,7 +29,7 @@ def work(day, **fields):
 )
 def test_a_change_of_planned_work_is_announced_once(announced, planned, kinds):
     changes, known = compare_work(announced, planned, now=100)
-    assert [each.kind for each in changes] == kinds
+    assert [change.kind for change in changes] == kinds
     assert compare_work(known, planned, now=200) == ([], known)
 
 

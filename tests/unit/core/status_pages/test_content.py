@@ -32,7 +32,7 @@ def shop_row(*updates, measured="operational", group="", days=DAYS):
 
 def test_an_incident_is_shown_until_90_days_after_it_is_resolved():
     updates = update(0, incident="open"), update(9, "resolved", "old"), update(11, "resolved", "recent")
-    assert [each.latest.incident for each in incidents(*updates, today=100)] == ["recent", "open"]
+    assert [incident.latest.incident for incident in incidents(*updates, today=100)] == ["recent", "open"]
 
 
 def test_a_resolved_incident_keeps_its_start_its_services_and_its_worst_state():
@@ -58,7 +58,7 @@ def test_a_day_that_is_not_measured_yet_has_no_data():
 
 def test_groups_keep_their_order_and_show_their_worst_state():
     groups = group_rows([shop_row(group="US"), shop_row(group="EU"), shop_row(group="US", measured="outage")])
-    assert [(each.name, each.condition) for each in groups] == [("US", "outage"), ("EU", "operational")]
+    assert [(group.name, group.condition) for group in groups] == [("US", "outage"), ("EU", "operational")]
 
 
 @pytest.mark.parametrize(

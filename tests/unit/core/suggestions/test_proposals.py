@@ -53,7 +53,7 @@ def test_parents_are_suggested_but_coinciding_cron_jobs_are_ignored(seed):
 
 def sequence(cause, follower, times, out_of):
     starts = [at(number, number * 7 % 24) for number in range(out_of)]
-    return [*(alarm(cause, each) for each in starts), *(alarm(follower, each + 12) for each in starts[:times])]
+    return [*(alarm(cause, start) for start in starts), *(alarm(follower, start + 12) for start in starts[:times])]
 
 
 def test_suggestion_is_a_parent_link_or_a_grouping_rule_if_the_host_has_parents():

@@ -204,7 +204,7 @@ def test_a_hash_sign_in_a_secret_or_free_text_does_not_start_a_comment(tmp_path)
 
 
 def test_a_server_after_a_semicolon_is_not_dropped_as_a_comment(tmp_path):
-    assert [each.key for each in read(tmp_path, "[master]\nhosts = a:1 ; b:2\n").problems] == ["hosts"]
+    assert [problem.key for problem in read(tmp_path, "[master]\nhosts = a:1 ; b:2\n").problems] == ["hosts"]
 
 
 def test_a_quoted_secret_is_rejected_as_ambiguous_if_other_values_are_also_quoted(tmp_path):

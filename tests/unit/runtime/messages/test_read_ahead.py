@@ -11,7 +11,9 @@ from tests.unit.runtime.runtime_fakes import delivery
 
 def message(*event_ids):
     """Return a message of checks. The first letter of an id is the host."""
-    return delivery("queue", msgspec.json.encode([made(each, 1e9, component=each[0]) for each in event_ids]))
+    return delivery(
+        "queue", msgspec.json.encode([made(event_id, 1e9, component=event_id[0]) for event_id in event_ids])
+    )
 
 
 def find_urgent(events):

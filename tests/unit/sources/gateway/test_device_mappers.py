@@ -98,17 +98,19 @@ def wordings(text):
 
 def assert_opens_and_ends(messages, component, resource):
     common = {"id": "1", "received": NOW, "host": "dev1"}
-    results = [map_message(common | each, MAPPERS, "gw1", NOW).results for each in messages]
+    results = [map_message(common | message, MAPPERS, "gw1", NOW).results for message in messages]
     events = [normalise(raw, NOW) for [raw] in results]
     assert {(x.component, x.resource, x.alert_fingerprint) for x in events} == {
         (component, resource, events[0].alert_fingerprint)
     }
-    assert [each.state for each in events] == [2, 0][: len(messages)]
+    assert [event.state for event in events] == [2, 0][: len(messages)]
 
 
 @pytest.mark.parametrize(("resource", "text"), [(resource, x) for resource, texts in LINES.items() for x in texts])
 def test_line_opens_an_alarm_and_its_recovery_ends_it(resource, text):
-    assert_opens_and_ends([parsed(f"<187>{each}") | {"kind": "syslog"} for each in wordings(text)], "dev1", resource)
+    assert_opens_and_ends(
+        [parsed(f"<187>{wording}") | {"kind": "syslog"} for wording in wordings(text)], "dev1", resource
+    )
 
 
 @pytest.mark.parametrize(
@@ -127,7 +129,7 @@ def test_line_opens_an_alarm_and_its_recovery_ends_it(resource, text):
     ],
 )
 def test_mail_opens_an_alarm_and_its_recovery_ends_it(component, resource, text):
-    mails = [mail.parse(f"From: a@example.org\r\n{each}".encode()) | {"kind": "mail"} for each in wordings(text)]
+    mails = [mail.parse(f"From: a@example.org\r\n{wording}".encode()) | {"kind": "mail"} for wording in wordings(text)]
     assert_opens_and_ends(mails, component, resource)
 
 
@@ -143,11 +145,11 @@ def test_mail_opens_an_alarm_and_its_recovery_ends_it(component, resource, text)
 )
 def test_trap_opens_an_alarm_and_its_recovery_ends_it(resource, text):
     def trap(oid, *words):
-        values = [int(each) if each.isdecimal() else each for each in words]
-        varbinds = [{"oid": "1.3.6.1.3.7", "value": each} for each in values]
+        values = [int(word) if word.isdecimal() else word for word in words]
+        varbinds = [{"oid": "1.3.6.1.3.7", "value": value} for value in values]
         return with_names({"kind": "snmp", "oid": oid, "varbinds": varbinds}, {}) | numbered_values(values)
 
-    assert_opens_and_ends([trap(*each.split()) for each in wordings(text)], "dev1", resource)
+    assert_opens_and_ends([trap(*wording.split()) for wording in wordings(text)], "dev1", resource)
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ class FakeZabbix:
         if method in self.hidden:
             return []
         if method == "problem.get":
-            return [each for each in self.problems if each["r_eventid"] == "0"]
+            return [problem for problem in self.problems if problem["r_eventid"] == "0"]
         if method == "trigger.get":
             assert "selectHostGroups" in params
             return [{"triggerid": "3", "hosts": [{"host": "db1"}], "hostgroups": [{"name": "Linux"}]}]
@@ -34,7 +34,7 @@ class FakeZabbix:
 
     def changes(self):
         messages, self.state = poll(self, self.state)
-        return [describe(each) for each in messages]
+        return [describe(message) for message in messages]
 
 
 def describe(message):

@@ -218,7 +218,7 @@ def test_the_resolution_of_a_cause_with_one_grouped_alarm_is_in_the_singular():
 
 def test_custom_body_includes_the_runbook_unless_it_is_too_long():
     contents = [replace(message(infos={"runbook_url": RUNBOOK * n}), body=" own ").content for n in (1, 100)]
-    assert [(each.output, each.runbook) for each in contents] == [("own", RUNBOOK), ("own", "")]
+    assert [(content.output, content.runbook) for content in contents] == [("own", RUNBOOK), ("own", "")]
 
 
 def test_terminal_escapes_in_an_output_are_shown_as_text():

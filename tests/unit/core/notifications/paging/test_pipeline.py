@@ -95,7 +95,9 @@ class MemoryRecords:
 
     def recently_resolved(self, entity_ids, since):
         notices = self.all_notices()
-        return {each.alarm_id for each in notices if each.entity_id in entity_ids and (each.break_at or 0) >= since}
+        return {
+            notice.alarm_id for notice in notices if notice.entity_id in entity_ids and (notice.break_at or 0) >= since
+        }
 
     def delivery_results(self, notification_ids):
         destinations = {name: self.destination_of.get(name, "") for name in notification_ids}
@@ -164,7 +166,11 @@ class Desk:
 
     def round(self, *changes: AlarmChange, woken=()) -> list[str]:
         """Run a round, and one more for the result of each page."""
-        due = [each.alarm_id for each in self.notices.values() if each.wake_at is not None and each.wake_at <= self.now]
+        due = [
+            notice.alarm_id
+            for notice in self.notices.values()
+            if notice.wake_at is not None and notice.wake_at <= self.now
+        ]
         result = run_round(
             self.records,
             rules={each.rule.id: each for each in self.rules.rules},
@@ -181,15 +187,15 @@ class Desk:
         self.messages += result.messages
 
         lines: dict[tuple[str, str, str], list[str]] = {}
-        for each in result.messages:
-            alarm_id = result.notices[each.notice_id].alarm_id
-            lines.setdefault((each.notice_id, alarm_id, " ".join(each.happened)), []).append(each.destination)
-        paged = {result.notices[each.notice_id].alarm_id for each in result.messages if each.is_page}
+        for message in result.messages:
+            alarm_id = result.notices[message.notice_id].alarm_id
+            lines.setdefault((message.notice_id, alarm_id, " ".join(message.happened)), []).append(message.destination)
+        paged = {result.notices[message.notice_id].alarm_id for message in result.messages if message.is_page}
         sent = [f"{alarm_id} {words} > {' '.join(to)}" for (_, alarm_id, words), to in lines.items()]
         return sent + (self.round(woken=paged) if paged else [])
 
     def why(self, name: str = "a/r") -> list[str]:
-        return [each.verdict.reason for each in self.notices[name].log]
+        return [entry.verdict.reason for entry in self.notices[name].log]
 
 
 def following(name: str = "sw", since: float = 0.0) -> dict[str, Any]:
@@ -396,7 +402,7 @@ def test_a_long_log_keeps_its_beginning_and_its_end():
     notice = new_notice("r", "a")
     for number in range(100):
         notice.record(number, Verdict("told"), happened=("reminder",))
-    assert [each.t for each in notice.log] == [*range(10), *range(110 - MAX_LOG_ENTRIES, 100)]
+    assert [entry.t for entry in notice.log] == [*range(10), *range(110 - MAX_LOG_ENTRIES, 100)]
 
 
 def test_a_rule_with_its_own_notifier_ignores_acks_and_the_paging_delay():
@@ -637,11 +643,11 @@ def test_routing_records_individual_actions_and_their_originating_message():
     desk.open()
     ack = SOURCE | {"event_id": "e", "event_type": "ack"}
     others = [{"author": "ann", FROM_MESSAGE: "room"}, {WITH_CAUSE: True}, {"event_type": "check", "state": 0}]
-    events = [normalise(ack | each, MONDAY) for each in others]
+    events = [normalise(ack | other, MONDAY) for other in others]
     events.append(structs.replace(events[0], author=SYSTEM, extra={}))
     alert = snapshot_alert(desk.alarms["a"])
     changes = [route_change(event, alert, desk.rules, notified_by=(), now=MONDAY).change for event in events]
-    assert [(each.alone, each.from_message) for each in changes] == [(True, "room"), *[(False, "")] * 3]
+    assert [(change.alone, change.from_message) for change in changes] == [(True, "room"), *[(False, "")] * 3]
 
 
 @pytest.mark.parametrize(("pattern", "relevant"), [({"state": 2}, False), ({"output": "full"}, True)])
@@ -839,7 +845,7 @@ def test_a_resolve_only_webhook_rule_sends_nothing_during_maintenance():
         route_change(event, alert | window, desk.rules, notified_by=(), now=MONDAY).send_now
         for window in ({}, {"maintenance": None})
     ]
-    assert [len(each) for each in senders] == [0, 1]
+    assert [len(sender) for sender in senders] == [0, 1]
 
 
 def test_the_recipient_directory_lists_fallback_alert_tracking_and_repeating_receivers():
@@ -971,7 +977,7 @@ def test_replaying_the_return_of_a_problem_after_a_crash_does_not_delay_its_esca
 def test_a_chat_room_in_both_the_rule_and_the_fallback_gets_one_message_that_nobody_was_reached():
     desk = Desk(rule(after=0, to=["rota:ops/3", "pager", "room"]), fallback=["room"])
     assert desk.open() == ["a opened > pager room"]
-    assert [each.context.occasion for each in desk.messages] == ["problem", "fallback"]
+    assert [message.context.occasion for message in desk.messages] == ["problem", "fallback"]
 
 
 def test_a_rule_that_names_nobody_does_not_remind_a_fallback_that_was_never_paged():

@@ -28,7 +28,9 @@ def test_a_receiver_uses_the_phone_of_each_contact_unless_it_has_a_number(notifi
 def test_push_reaches_only_a_contact_who_exists_and_is_active():
     directory = Directory(receivers=(), contacts=CONTACTS, rotas={}, inactive={"bob"})
     audience = directory.audience(["push:ann", "push:bob", "push:nobody"], (), 0)
-    assert [(each.name, each.label) for each in audience.destinations.values()] == [("push:ann", "Ann")]
+    assert [(destination.name, destination.label) for destination in audience.destinations.values()] == [
+        ("push:ann", "Ann")
+    ]
     assert [each.detail for each in audience.missing] == ["push:bob", "push:nobody"]
 
 

@@ -81,7 +81,7 @@ def step(kind, value=2, t=0.0, e="e", message=""):
 def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     steps = [{"after": "15m", "to": ["rota:ops/3", "chat"]}, {"after": "2d", "to": ["pager"]}]
     (found,) = dry_run({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
-    assert [(each.stage, each.passed) for each in found.stages] == [(name, True) for name in STAGES]
+    assert [(stage.stage, stage.passed) for stage in found.stages] == [(name, True) for name in STAGES]
     assert describe_plan(found.plan) == [
         "0 opened ann@x.org",
         "300 reminder ann@x.org",
@@ -127,7 +127,7 @@ def test_a_dry_run_shows_which_stage_blocks_a_notification_and_why(rule, fields,
 def test_a_write_back_rule_obeys_its_schedule_but_ignores_maintenance_and_snooze(schedule, is_sent):
     muted = PLANNED | {"snooze": SnoozeMark("eve", "", 0, NOW + 90), "pending_until": NOW + 9}
     (found,) = dry_run({"notifier": "write-back-icinga"} | schedule, **muted)
-    assert [(each.stage, each.passed) for each in found.stages] == [("schedule", is_sent), ("outbox", is_sent)]
+    assert [(stage.stage, stage.passed) for stage in found.stages] == [("schedule", is_sent), ("outbox", is_sent)]
     assert (found.on, found.subject, found.plan) == (["ack", "ackremove"], "", [])
 
 
@@ -175,7 +175,7 @@ def test_the_forecast_for_an_alarm_that_has_just_opened_waits_for_the_full_delay
 
 def test_a_forecast_shows_a_handover_at_its_time_while_another_rule_still_escalates():
     given = rules({"to": ["rota:ops"]}, {"to": ["chat"], "escalate": [{"after": "1h", "to": ["pager"]}]})
-    ready = {each.rule.id: each for each in given.rules}
+    ready = {rule.rule.id: rule for rule in given.rules}
     notices = [Notice(id=f"a/{name}", rule=name, alarm_id="a", phase=Phase.WAITING, since=0.0) for name in ready]
     found = forecast(Scenario(ready, DIRECTORY, [alarm()], notices), alarm(), NOW)
     assert describe_plan(found) == [
@@ -221,7 +221,7 @@ def test_a_matching_rule_that_has_sent_nothing_is_shown_with_the_reason(facts, h
 
 def test_explanation_shows_the_current_hold_and_missed_recipients():
     def notice(*reasons, **fields):
-        log = [LogEntry(NOW - 9, Verdict(each)) for each in reasons]
+        log = [LogEntry(NOW - 9, Verdict(reason)) for reason in reasons]
         return Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, log=log, **fields)
 
     soon = [verdict_at("r0", NOW, Verdict("snoozed")), verdict_at("r0", NOW + 5, Verdict("told"))]
