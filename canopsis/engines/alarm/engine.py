@@ -92,6 +92,7 @@ class _CachedEntity:
         failure_clocks: Those of its last resolved alarm, or UNSET until they are loaded.
         last_ok: The timestamp of the newest OK check that this process knows, or 0.
         earlier_ok: An OK check before that: the one that its alarm knew, or the one before ``unseen_alert`` ended.
+        was_failing: Whether its stored alarm shows that it has failed ever since ``earlier_ok``.
         unseen_alert: The key and start of the alert that ``last_ok`` ended, if there was no alarm for it.
         has_logged_checks: Whether the search for its last OK found any check result. None before that search.
         unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
@@ -106,6 +107,7 @@ class _CachedEntity:
     failure_clocks: list[FailureClock] | UnsetType | None = UNSET
     last_ok: float = 0.0
     earlier_ok: float = 0.0
+    was_failing: bool = False
     unseen_alert: tuple[str, float] | None = None
     has_logged_checks: bool | None = None
     unrecovered: Alarm | None = None
@@ -322,7 +324,8 @@ class AlarmEngine(Engine):
         last_ok = known.last_ok
         if not last_ok and known.unrecovered is None:
             ok_before = OK_SEARCH_PERIOD if known.has_logged_checks is False else ASSUMED_OK_BEFORE
-            last_ok = max(known.earlier_ok, min(self._since, own.timestamp - ok_before))
+            assumed_ok = 0.0 if known.was_failing else min(self._since, own.timestamp - ok_before)
+            last_ok = max(known.earlier_ok, assumed_ok)
         around = AlarmContext(
             work.rules, entity, known.swings or None, last_ok, known.unrecovered, known.failure_clocks or ()
         )
@@ -358,6 +361,7 @@ class AlarmEngine(Engine):
             known.unseen_alert = None
             if event.alert_starts and known.alarm is None:
                 known.earlier_ok, known.unseen_alert = known.last_ok, (event.alert_fingerprint, event.alert_starts)
+                known.was_failing = False
             if known.alarm is None or not known.alarm.alerts:
                 known.last_ok = at
         elif not event.state_type and known.soft_since <= known.last_ok:
@@ -376,7 +380,8 @@ class AlarmEngine(Engine):
         for entity in unknown:
             alarm = found.get(entity)
             newest, earlier_ok = (None, 0.0) if alarm is None else (alarm.last_event, alarm.last_ok)
-            memory[entity] = _CachedEntity(alarm, newest, self._since, earlier_ok=earlier_ok)
+            was_failing = bool(alarm is not None and alarm.state and earlier_ok)
+            memory[entity] = _CachedEntity(alarm, newest, self._since, earlier_ok=earlier_ok, was_failing=was_failing)
 
 
 def _record_change(change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
