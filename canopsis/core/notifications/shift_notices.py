@@ -88,7 +88,7 @@ def announce_handover(
     if successor := next((each for each in coming if each.contact != first), None):
         start = format_time(successor.start, zone_of(rota.timezone))
         lines.append(f"Next: {names.get(successor.contact, successor.contact)}, from {start}")
-    subject = f"{names.get(first, first) or 'Nobody'} is now on call for {rota.id}"
+    subject = f"{names.get(first, first) or 'Nobody'} is now on call for {rota.name or rota.id}"
     return KnownPrimary(now, first), [ShiftNotice(f"handover {known.at} {first}", subject, "\n".join(lines))]
 
 
@@ -97,13 +97,13 @@ def notify_contact(
     known: KnownShifts | None,
     *,
     coming: Sequence[PrimaryShift],
-    zones: Mapping[str, str],
+    rotas: Mapping[str, Rota],
     now: float,
     horizon: float,
 ) -> tuple[KnownShifts, list[ShiftNotice]]:
     """Return the contact's new record, and the reminders and the notice of a moved shift that are due.
 
-    ``coming`` has the contact's sorted shifts from ``now`` to ``horizon``, and ``zones`` the time zone of each rota.
+    ``coming`` has the contact's sorted shifts from ``now`` to ``horizon``.
     """
     # The record reaches a second past the next shift, so that an extension of that shift counts as a change.
     until = min(next((each.stop + 1 for each in coming if each.start > now), inf), horizon)
@@ -112,10 +112,17 @@ def notify_contact(
         return record, []
 
     def zone_for(shift: PrimaryShift) -> tzinfo:
-        return zone_of(person.timezone or zones.get(shift.rota, "UTC"))
+        return zone_of(person.timezone or (rotas[shift.rota].timezone if shift.rota in rotas else "UTC"))
+
+    def rota_name(shift: PrimaryShift) -> str:
+        return (rotas[shift.rota].name if shift.rota in rotas else "") or shift.rota
 
     def describe(listed: Sequence[PrimaryShift]) -> str:
-        lines = [_describe_shift(each, zone_for(each), now) for each in listed if each.stop > now]
+        lines = [
+            f"{rota_name(shift)}, {_describe_period(shift, zone_for(shift), now)}"
+            for shift in listed
+            if shift.stop > now
+        ]
         return "\n".join(lines[:MAX_LISTED]) or "no shift"
 
     name, notices = person.name or person.id, []
@@ -132,7 +139,8 @@ def notify_contact(
         if due and shift.start > now and not is_just_reported:
             # After an outage, several reminders of one shift may be due. One is enough.
             key = f"reminder {shift.rota} {shift.start:.0f} {min(due):.0f}"
-            subject = f"Reminder: {name} is on call for {shift.rota} from {format_time(shift.start, zone_for(shift))}"
+            start = format_time(shift.start, zone_for(shift))
+            subject = f"Reminder: {name} is on call for {rota_name(shift)} from {start}"
             notices.append(ShiftNotice(key, subject, f"Shift: {describe([shift])}"))
 
     has_begun = any(known.at < each.start <= now for each in known.shifts)
@@ -145,10 +153,10 @@ def _clip(listed: Sequence[PrimaryShift], since: float, until: float) -> set[tup
     return {(rota, start, stop) for rota, start, stop in clipped if start < stop}
 
 
-def _describe_shift(shift: PrimaryShift, zone: tzinfo, now: float) -> str:
+def _describe_period(shift: PrimaryShift, zone: tzinfo, now: float) -> str:
     start = format_time(shift.start, zone) if shift.start > now else "now"
     stop = format_time(shift.stop, zone) if shift.stop < inf else "further notice"
-    return f"{shift.rota}, from {start} until {stop}"
+    return f"from {start} until {stop}"
 
 
 def find_quiet_destinations(

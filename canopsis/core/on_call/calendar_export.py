@@ -58,7 +58,7 @@ def _shifts(rota: Rota, now: float) -> Iterator[Shift]:
 
 
 def _event(rota: Rota, shifts: Sequence[Shift], title: str) -> _Event:
-    return shifts[0].start, shifts[-1].stop, rota.id, f"{title} - {rota.id}"
+    return shifts[0].start, shifts[-1].stop, rota.id, f"{title} - {rota.name or rota.id}"
 
 
 def _calendar(owner: str, events: Iterable[_Event], now: float) -> str:

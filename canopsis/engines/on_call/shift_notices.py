@@ -104,7 +104,7 @@ class ShiftNotices:
             person,
             known,
             coming=sorted(each for each in coming if each.contact == person.id),
-            zones={key: each.timezone for key, each in self._rotas.items()},
+            rotas=self._rotas,
             now=now,
             # Another host may take over with an older cache, which must still reach this far.
             horizon=now + LOOKAHEAD - 2 * _CACHE_SECONDS,

@@ -28,7 +28,7 @@ def notices_to_bob(rotas_by_hour):
     for hour, ops in rotas_by_hour.items():
         now = HANDOVER + hour * HOUR
         coming = [shift for shift in list_primary_shifts(ops, now, HORIZON) if shift.contact == BOB.id]
-        known, sent[hour] = notify_contact(BOB, known, coming=coming, zones={}, now=now, horizon=HORIZON)
+        known, sent[hour] = notify_contact(BOB, known, coming=coming, rotas={"ops": ops}, now=now, horizon=HORIZON)
     return [(hour, notice) for hour, notices in sent.items() for notice in notices]
 
 
@@ -36,6 +36,14 @@ def test_a_handover_is_announced_once():
     [(hour, notice)] = announcements(dict.fromkeys([-2, -1, 0, 1], rota()))
     assert (hour, notice.subject) == (0, "Bob is now on call for ops")
     assert notice.text == "Before: Ann\nSecond on call: Cy\nNext: Cy, from Mon 6 Apr 09:00 CEST"
+
+
+def test_notices_call_a_rota_by_its_name():
+    rotas = dict.fromkeys([-2, -1, 0], rota(name="Operations"))
+    [(_, reminder)], [(_, handover)] = notices_to_bob(rotas), announcements(rotas)
+    assert handover.subject == "Bob is now on call for Operations"
+    assert "for Operations from" in reminder.subject
+    assert reminder.text.startswith("Shift: Operations, from")
 
 
 def test_a_gap_is_announced():
