@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from hashlib import blake2b
 
@@ -15,6 +16,8 @@ from canopsis.core.recent_changes import RecentChange
 from canopsis.core.reports.incident_timeline import alarm_name, recovery_time, step_kind
 from canopsis.core.runbooks.run import Run
 from canopsis.core.status_pages.status_page import IncidentUpdate
+
+_MARKDOWN_BOLD = re.compile(r"\*\*\b([^*]+)\b\*\*")
 
 MAX_COPIED_TEXT = 500
 
@@ -93,7 +96,7 @@ def copy_run(alarm: IncidentAlarm, run: Run) -> Iterator[IncidentEntry]:
     yield _alarm_entry(alarm, run.id, t=started, kind="run_started", who=run.author, text=run.name)
     for index, step in enumerate(run.steps):
         if step.state == "succeeded" and not step.job:
-            text = step.text or step.link
+            text = _MARKDOWN_BOLD.sub(r"\1", step.text) or step.link
             yield _alarm_entry(alarm, f"{run.id} {index}", t=step.at, kind="run_step", who=step.by, text=text)
     if run.ended_at is not None:
         kind = "run_succeeded" if run.state == "succeeded" else "run_stopped"

@@ -47,7 +47,7 @@ export function IncidentOfAlarm({ alarm }) {
     const label = t("Add to “{title}”", { title });
     const join = () => post(`${INCIDENTS}/${_id}/alarms`, { alarms: [alarm._id] }).then(showIncident);
     const text = t("The alarm joins this major incident, with all alarms of its group.");
-    return html`<button class="quiet" onClick=${() => confirm(label, join, { text, button: t("Add") })}>${label}</button>`;
+    return html`<button onClick=${() => confirm(label, join, { text, button: t("Add") })}>${label}</button>`;
   };
   return html`<div class="incident-buttons"><button onClick=${declare}>${t("Declare a major incident")}</button>
     ${may(operation("POST", `${INCIDENT}/alarms`)) && open.map(joinButton)}</div>${own.map(banner)}`;
