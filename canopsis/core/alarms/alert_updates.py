@@ -232,6 +232,8 @@ def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool
         seen = WEIGHTS[alarm.mark_states.get(kind, alarm.state)]
         no_worse = {alert.id for alert in alerts if WEIGHTS[alert.state] <= seen}
         returned = no_worse.difference(alert.id for alert in firing_alerts(alarm))
+        # An alert with a stored snooze was judged by its own earlier state, which another alert's may have exceeded.
+        returned -= {stored.alert_id for stored in alarm.recovered_snoozes or ()}
         unmarked -= returned if alarm.snoozed_alerts is None else returned.intersection(alarm.snoozed_alerts)
     return not unmarked
 
