@@ -143,7 +143,7 @@ class Escalator:
                 audiences.append(fallback)
                 for destination in fallback.destinations.values():
                     occasion = self._occasion_for(destination, step=0)
-                    if occasion is not None and occasion in ("stayed_down", "new_alerts"):
+                    if occasion is not None and occasion in ("stayed_down", "new_alerts", "worse"):
                         self._page(destination, fallback, occasion=occasion)
 
         if self.run.escalates:
