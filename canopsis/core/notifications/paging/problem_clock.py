@@ -82,7 +82,8 @@ def _outlasts_match(notice: Notice, rule: ActiveRule, situation: Situation, *, s
 def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange, situation: Situation) -> None:
     if JOIN in change.words or LEAVE in change.words:
         notice.regrouped = max(notice.regrouped, change.at)
-    if NEW_ALERT in change.words and not change.alerts:  # As a worker of an earlier release reports it.
+    # A worker of an earlier release does not list the alerts. Once they are tracked, the alarm itself shows a new one.
+    if NEW_ALERT in change.words and not change.alerts and not notice.alerts:
         notice.worsened_at = max(notice.worsened_at, change.at)
     if change.state is None:
         return
