@@ -113,7 +113,9 @@ function Shifts({ title, shifts, empty, children }) {
 
 /** @param {Shift} shift */
 function periodInWords(shift) {
-  if (!shift.is_running) return inWords(shift);
+  if (!shift.is_running && shift.stop) return inWords(shift);
   const times = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
+  // A later shift has no stop if that lies beyond the listed weeks.
+  if (!shift.is_running) return t("from {time}", { time: times.format(shift.start * 1000) });
   return shift.stop ? t("until {time}", { time: times.format(shift.stop * 1000) }) : t("with no end");
 }
