@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from math import inf
 from operator import attrgetter
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 import msgspec
 from pymongo import ASCENDING, IndexModel
@@ -58,8 +58,8 @@ INDEXES = (
 
 MAX_BATCHES = 1000
 
-LIST_JOINING_AFTER = 10.0
-"""Once grouping is this many seconds behind, it lists the alarms that are about to get a cause."""
+LIST_PENDING_AFTER = 2.0
+"""Once grouping is this many seconds behind, it lists the alarms whose group is about to change."""
 
 MAX_JOINING = 100_000
 
@@ -215,25 +215,44 @@ def is_subscribed(db: Store, now: float) -> bool:
         return db[COLLECTION].find_one({"_id": _SUBSCRIPTION, "at": {"$gt": now - SUBSCRIPTION_SECONDS}}) is not None
 
 
-def pending_since_update(since: float | None, joining: Sequence[str] = ()) -> Operation:
-    """Return the write that stores the time of the oldest alarm regrouping that is still pending. None clears it.
+class PendingRegroups(NamedTuple):
+    """The ``regroup`` events that were sent but are not applied yet.
 
-    ``joining`` has the ids of the alarms that are about to get a cause.
+    Attributes:
+        since: The time of the oldest.
+        joining: The ids of the alarms that are about to get a cause.
+        others: Those of the other alarms, such as causes. None if the lists are incomplete.
     """
+
+    since: float
+    joining: Sequence[str] = ()
+    others: Sequence[str] | None = None
+
+
+def pending_since_update(
+    since: float | None, joining: Sequence[str] = (), others: Sequence[str] | None = None
+) -> Operation:
+    """Return the write that stores the fields of ``PendingRegroups``. Without ``since``, it clears them."""
     if since is None:
         return Delete(_UNSETTLED)
-    return Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since, "joining": joining[:MAX_JOINING]}})
+    fits = len(joining) + len(others or ()) <= MAX_JOINING
+    lists = {"joining": joining[:MAX_JOINING], "others": others if fits else None}
+    # An earlier release updates only ``at``. The lists are out of date when ``listed_for`` differs from it.
+    return Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since, "listed_for": since, **lists}})
 
 
-def find_joining(db: Store) -> set[str]:
-    """Return the ids of the alarms that are about to get a cause. Raises StoreError."""
+def find_pending_regroups(db: Store) -> PendingRegroups | None:
+    """Return the pending regroups, or None if there are none or they are unknown. Raises StoreError."""
     with store_errors("reading the change feed"):
-        return set((db[COLLECTION].find_one({"_id": _UNSETTLED}) or {}).get("joining", ()))
+        document = db[COLLECTION].find_one({"_id": _UNSETTLED})
+    if document is None or document.get("listed_for") != document["at"]:
+        return None
+    return PendingRegroups(document["at"], document["joining"], document["others"])
 
 
-def grouped_until(db: Store) -> float | None:
+def grouped_until(db: Store, *, with_pending_regroups: bool = True) -> float | None:
     """Return the time of the oldest alarm change that grouping has yet to apply, or None. Raises StoreError."""
-    topics = [GROUPING, _UNSETTLED]
+    topics = [GROUPING, _UNSETTLED] if with_pending_regroups else [GROUPING]
     with store_errors("reading the change feed"):
         found = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])
     return None if found is None else float(found["at"])

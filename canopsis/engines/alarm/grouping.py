@@ -64,7 +64,7 @@ class AlarmGrouper:
         self._retries: dict[str, _RegroupRetry] = {}
         self._feed = AlarmFeed(change_feed.GROUPING, failed)
         self._last_run = -inf
-        self._stored_pending: tuple[float | None, list[str]] = None, []
+        self._stored_pending: change_feed.PendingRegroups | None = None
 
     def beat(self, now: float, ctx: Context) -> tuple[list[Event], Writes]:
         """Regroup the open alarms by root cause. Raises StoreError.
@@ -97,13 +97,21 @@ class AlarmGrouper:
         self._schedule_regroups(self._causes.settle(now), read, now)
         self._last_run = now
         done = changed.done
-        since = min((retry.since for retry in self._retries.values()), default=None)
-        is_far_behind = since is not None and now - since >= change_feed.LIST_JOINING_AFTER
-        joining = sorted(self._retries.keys() - self._without_cause(self._retries)) if is_far_behind else []
-        if (since, joining) != self._stored_pending or done or reload_all:
-            done = [change_feed.pending_since_update(since, joining), *done]
-            self._stored_pending = since, joining
+        pending = self._list_pending(now)
+        if pending != self._stored_pending or done or reload_all:
+            update = change_feed.pending_since_update(*pending) if pending else change_feed.pending_since_update(None)
+            done = [update, *done]
+            self._stored_pending = pending
         return self._events(overdue, now), {change_feed.COLLECTION: done} if done else {}
+
+    def _list_pending(self, now: float) -> change_feed.PendingRegroups | None:
+        if not self._retries:
+            return None
+        since = min(retry.since for retry in self._retries.values())
+        if now - since < change_feed.LIST_PENDING_AFTER:
+            return change_feed.PendingRegroups(since)
+        others = sorted(self._without_cause(self._retries))
+        return change_feed.PendingRegroups(since, joining=sorted(self._retries.keys() - others), others=others)
 
     def _find_overdue(self, now: float, ctx: Context) -> set[str]:
         """Return the ids of the alarms whose ``regroup`` event may have been lost. Raises StoreError."""

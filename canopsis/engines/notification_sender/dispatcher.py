@@ -136,11 +136,15 @@ class Dispatcher:
         rules = {rule.rule.id: rule for rule in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)
         # Read this before the alarms, so that their grouping is at least this recent.
-        grouped_until = ctx.ask(change_feed.grouped_until)
-        is_far_behind = grouped_until is not None and now - grouped_until >= change_feed.LIST_JOINING_AFTER
+        grouped_until, pending = _read_grouping_lag(now, ctx)
+        regroups_since: dict[str, float] = {}
+        if pending is not None and pending.others is not None:
+            regroups_since = dict.fromkeys(
+                (*pending.joining, *pending.others), min(pending.since, grouped_until or inf)
+            )
         has_backlog = cache(lambda: ctx.ask(leases.is_behind))
         # The longer wait needs a live worker that reports a backlog, so a dead worker cannot prolong it.
-        joining = ctx.ask(change_feed.find_joining) if is_far_behind and has_backlog() else ()
+        joining = set(pending.joining) if pending and has_backlog() else ()
 
         def decide(alarm_ids: Collection[str]) -> tuple[set[str], Effects]:
             chosen = set(alarm_ids)
@@ -154,6 +158,7 @@ class Dispatcher:
                 now=now,
                 grouped_until=grouped_until,
                 joining=joining,
+                regroups_since=regroups_since,
                 find_repairs=runbooks.find_holds,
                 ungroups_orphans=True,
                 has_backlog=has_backlog,
@@ -183,6 +188,17 @@ class Dispatcher:
             )
             self._directory = declared, directory
         return self._directory[1]
+
+
+def _read_grouping_lag(now: float, ctx: Context) -> tuple[float | None, change_feed.PendingRegroups | None]:
+    """Return the time of the oldest change that may still regroup any alarm, and the alarms that are further behind."""
+    grouped_until = ctx.ask(change_feed.grouped_until)
+    if grouped_until is None or now - grouped_until < change_feed.LIST_PENDING_AFTER:
+        return grouped_until, None
+    # Grouping lists an alarm before it deletes its change, so reading in the opposite order misses none.
+    examined_until = ctx.ask(change_feed.grouped_until, with_pending_regroups=False)
+    pending = ctx.ask(change_feed.find_pending_regroups)
+    return (grouped_until if pending is None or pending.others is None else examined_until), pending
 
 
 def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:

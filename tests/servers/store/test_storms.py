@@ -505,6 +505,11 @@ def run_without_applying_regroups(site: Site, seconds: int) -> list[str]:
     return site.db[notifications.COLLECTION].distinct("entity_id")
 
 
+def test_an_alarm_without_a_cause_does_not_wait_for_other_alarms_to_be_grouped(site):
+    site.checks(2, ["web/http", "web", "far/disk"])
+    assert run_without_applying_regroups(site, 15) == ["resource:far/disk"]
+
+
 @pytest.mark.parametrize(("worker_survives", "seconds_left"), [(True, 65), (False, 5)])
 def test_only_known_followers_wait_two_minutes_for_a_busy_worker(site, monkeypatch, worker_survives, seconds_left):
     monkeypatch.setattr(leases, "is_behind", lambda _db: True)

@@ -102,6 +102,7 @@ def run_round(
     now: float,
     grouped_until: float | None = None,
     joining: Collection[str] = (),
+    regroups_since: Mapping[str, float] | None = None,
     find_repairs: RepairFinder | None = None,
     ungroups_orphans: bool = False,
     has_backlog: Callable[[], bool] = lambda: False,
@@ -110,6 +111,7 @@ def run_round(
 
     ``grouped_until`` is the time of the oldest change that the stored groups do not reflect yet, if there is one.
     ``joining`` has the ids of the alarms whose cause is known, but is not stored yet because of a worker's backlog.
+    ``regroups_since`` replaces ``grouped_until`` for the alarms whose group is about to change, by alarm id.
     Without ``find_repairs``, as in a forecast, the known repairs hold their pages for as long as they may.
     With ``ungroups_orphans``, an alarm whose cause is not in ``records`` pages for itself. A forecast may omit causes.
     """
@@ -120,6 +122,7 @@ def run_round(
         now=now,
         grouped_until=grouped_until,
         joining=joining,
+        regroups_since=regroups_since or {},
         has_backlog=has_backlog,
     )
     return one_round.run(changes, woken, find_repairs, ungroups_orphans=ungroups_orphans)
@@ -145,6 +148,7 @@ class _Round:
         now: float,
         grouped_until: float | None,
         joining: Collection[str],
+        regroups_since: Mapping[str, float],
         has_backlog: Callable[[], bool],
     ) -> None:
         self._records = records
@@ -153,6 +157,7 @@ class _Round:
         self._now = now
         self._grouped_until = grouped_until
         self._joining = joining
+        self._regroups_since = regroups_since
         self._has_backlog = has_backlog
         self._result = RoundResult()
         self._repairs: Mapping[str, RepairHold] | None = None
@@ -406,7 +411,7 @@ class _Round:
             notices=notices,
             directory=self._directory,
             now=self._now,
-            grouped_until=self._grouped_until,
+            grouped_until=self._regroups_since.get(alarm.id, self._grouped_until),
             is_joining=alarm.id in self._joining,
             has_backlog=self._has_backlog,
             messages=self._messages.setdefault(alarm.id, []),
