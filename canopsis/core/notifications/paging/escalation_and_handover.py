@@ -378,7 +378,9 @@ class Escalator:
             if page is None or page.result is not DeliveryResult.FAILED:
                 continue
             if self._now >= page.at + RETRY_FAILED_AFTER:
-                self._page(destination, Audience(), occasion="problem")
+                delivered = self.notice.ensure_recipient(destination.name).delivered
+                has_missed_alert = delivered is not None and self._has_alert_joined(delivered)
+                self._page(destination, Audience(), occasion="new_alerts" if has_missed_alert else "problem")
                 self.notice.wake_by(self._now + DELIVERY_TIMEOUT)
             else:
                 self.notice.wake_by(page.at + RETRY_FAILED_AFTER)
