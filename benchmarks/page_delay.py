@@ -45,7 +45,7 @@ POST_INTERVAL = 1.13
 
 TIMEOUT = 120.0
 IMPORTED_HOSTS = 10_000
-SUBSCRIBERS = 500
+SUBSCRIBERS = 200
 
 
 class ScratchSite:
@@ -62,10 +62,10 @@ class ScratchSite:
             "PUT",
             f"status-pages/{NAME}",
             title=NAME,
-            services=[{"business_service": NAME}],
+            services=[{"business_service": NAME, "name": NAME}],
             subscriptions=True,
             public_url="https://status.example.org",
-            mails_per_minute=6000,
+            mails_per_minute=1200,
         )
         addresses = "".join(f"reader{number}@example.org\n" for number in range(SUBSCRIBERS))
         self._run("status-pages", "import-subscribers", NAME, "input.csv", content=addresses)
