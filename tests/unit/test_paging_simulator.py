@@ -8,7 +8,7 @@ from math import inf
 
 import pytest
 
-from tests.paging_simulator import alerts, personal_paging, repairs, scenario
+from tests.paging_simulator import alerts, repairs, scenario
 from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.known_faults import KNOWN_FAULTS
 from tests.paging_simulator.observations import CitedMessage, Prediction
@@ -49,111 +49,21 @@ def test_days_that_once_broke_the_guarantee_keep_it():
 
 
 REGRESSIONS = {
-    "a cause is paged on time while its followers wait": 31804,
-    "a follower keeps its step under a cause that has paged before": 33161,
-    "a cause that fails again during the escalation of its followers is paged": 37623,
-    "muting a follower does not restart the steps of its cause": 210483,
-    "a stale link to a cause does not cover a short failure": 34470,
-    "a stale link to a cause does not mute a short failure": 40997,
-    "a page about the cause does not cover a follower that was OK": 36148,
-    "a follower that a delivered page counted gets no second one": 100709,
-    "a follower that a pending page counted gets no second one": 37451,
-    "a chat gets one fallback page for all teams": 100142,
-    "a rule that names nobody reminds the fallback that it paged": 101098,
-    "a rule that names nobody reminds the fallback that another rule paged": 40547,
-    "reminders count from the page that another rule sent": 103642,
-    "a disabled user gets no updates": 386,
-    "a finished escalation does not start again outside the hours of its rule": 210708,
-    "a follower does not inherit the step of alarms without a team": 213388,
-    "a former cause does not cover a problem that began after leaving it": 504551,
-    "a page covers a new follower although the first one is muted": 605113,
-    "a rule does not rely on a page from before its problem": 501263,
-    "a follower that got worse while the sender was down is reported": 502188,
-    "a shared report of a past problem does not subscribe beyond the shift": 502360,
-    "a late follower keeps its step when the snooze of its recovered cause ends": 405376,
-    "the fallback follows when a crash loop stays down and its page fails": 402079,
-    "the past problem of a follower is reported to its own team": 300234,
-    "a shift that begins during the wait for a cause does not delay the next step": 214329,
-    "a follower that returns to the state in which its group was muted stays muted": 520006,
-    "a follower does not wait for a cause that has been paged": 803617,
     "a follower is paged when the acknowledgement of its recovered cause expires": 808985,
-    "the end of a window does not page a follower of a cancelled cause": 804690,
-    "the end of a snooze does not page a follower of a cancelled cause": 710981,
     "a cancelled alarm that closes just before its OK is not reported": 41581,
     "a ladder stops when its person goes off call": 522023,
-    "a delay rule on a cause does not restart the steps of its followers": 1001754,
-    "the end of a snooze that covered only a cancelled follower pages nobody": 1002101,
-    "a page shows the state of a follower that has just failed again": 1107690,
-    "a follower keeps its step when its host leaves the group with it": 1107724,
     "an edit of its rule does not end a problem that has turned unknown": 1200208,
-    "a cause is not reported as past while it pages for its followers": 1205845,
-    "a shift that begins during the wait for a repair does not delay the next step": 3000456,
-    "a check does not rejoin a switch that its host has ruled out": 3009140,
-    "the wait for a repair ends before the hours of the rule do": 3012811,
     "an ended alert of a follower is not paged beside its cause": 10000510,
     "a rule that names nobody relies on another rule's report of an ended alert": 10000924,
     "an alert keeps its step beside an acknowledged one that the rule does not match": 10001043,
-    "a snoozed alert that returns does not get its one page twice": 10001248,
-    "a page by hand during the break of an alert does not cover its return": 10002026,
-    "an alert that a person resolves before its summary is reported as past": 10002338,
-    "no update announces a worse alert while its page waits for grouping": 10002933,
-    "the timeout of another alert's rule does not end the acknowledgement of one alert": 10140190,
     "a rule does not rely on another rule's page about an earlier critical spell": 10130809,
-    "a follower keeps its step when its cause is muted after it has left": 10131746,
-    "a chat in the fallback gets no page for each alert that joins": 100202461,
-    "a window on other alerts does not restart the escalation of one in a break": 100201690,
-    "an alert that returns after a window is paged": 100201347,
-    "the failures of a plain check add up when an alert begins in its break": 100202030,
-    "a page by hand does not stand for the report of an alert that has ended": 100204365,
-    "another team gets its one page after an acknowledgement within a window": 10200250,
-    "an alarm that leaves its group does not announce its state again": 10201052,
-    "no alert waits for a summary to a fallback that has received nothing": 10200632,
-    "the end of a snooze does not page a follower of an acknowledged group": 10201147,
-    "an alarm that is marked as not notified does not wait for its repair": 100202593,
-    "alerts share a summary after a source has acknowledged one": 101000482,
-    "an alert waits for the summary although it ends an acknowledgement": 101004511,
-    "the first alert beside a plain check is named at once": 101003818,
-    "a plain check keeps its clock if it follows an alert while the sender is down": 101004997,
-    "alerts share a summary while the fallback is being retried": 101005478,
-    "an alert that returns from a milder state in a window is paged": 101005505,
-    "a failure after a resolution by hand is paged although the sender was down": 101015963,
-    "an alert that was first paged as a warning is paged when it is critical again": 101021685,
-    "a worse state at the fallback does not delay the next alert": 101025961,
-    "the repair of a later cause does not hide a failure from the sender's downtime": 101008567,
-    "a failure after a cancelled alarm is reported although the sender was down": 101021348,
-    "a restarted worker keeps the last OK check of an alarm that a person resolves": 101026784,
-    "a step that had nobody on call pages the next shift after the rule's hours": 101013400,
-    "each team's alert keeps its step in the next alarm": 101017363,
-    "a page by hand goes on when only an acknowledged alert is left": 101018737,
-    "an alert keeps its step if its group ends during its short recovery": 101019788,
-    "a check that gets worse after a state set by hand is paged at once": 101028493,
-    "an alert whose acknowledgement expires starts at the first step": 101021887,
     "an alert from a slow clock is grouped under its host": 101015669,
-    "another rule's page is enough for a team whose alert somebody else has muted": 101011066,
     "the end of a state set by hand does not end a snooze": 101011920,
-    "a fallback page names the ended alert that it is about": 101029135,
-    "a page does not announce a worse state that an update has announced": 101024763,
-    "a page about an ended alert covers the firing one that it lists": 101029406,
-    "the recovery of one alert does not rule out the cause of another": 103000700,
-    "an acknowledgement within a window ends a page by hand": 103001363,
-    "an acknowledgement of one alert does not end a page by hand": 104003174,
 }
 
 
 @pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
 def test_simulated_days_with_rare_coincidences_have_no_paging_violations(seed):
-    assert run_days([seed]).violations == {}
-
-
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(705846, id="a follower that was paged does not wait for its cause when a snooze ends"),
-        pytest.param(705097, id="a follower that was paged alone is not paged again when it rejoins its group"),
-    ],
-)
-def test_simulated_days_without_personal_paging_have_no_violations(seed, monkeypatch):
-    monkeypatch.setattr(personal_paging, "FIRST_SEED", inf)
     assert run_days([seed]).violations == {}
 
 

@@ -1,0 +1,1520 @@
+"""Rare coincidences for alerts that share an alarm."""
+
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Absence,
+    Act,
+    AskWhy,
+    Channel,
+    DisableUser,
+    GroupingLag,
+    Host,
+    Outage,
+    Override,
+    PageByHand,
+    Repair,
+    Report,
+    Restart,
+    Rota,
+    Rule,
+    SaveRule,
+    SourceAck,
+    Step,
+    Window,
+    WorkerRestart,
+)
+from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
+
+
+def test_a_snoozed_alert_that_returns_does_not_get_its_one_page_twice():
+    assert_guarantee_holds(
+        Restart(at("15:36:22"), at("15:45:49")),
+        Report(
+            at("15:41:05"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert4",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:41:05"),
+        ),
+        Report(
+            at("15:41:25"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert5",
+            format="prometheus",
+            replica="b",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:40:15"),
+            expires=at("15:46:05"),
+        ),
+        Act(at("15:43:57"), "sw2-h1/app3", "snooze", on_cause=True, duration=1800),
+        Report(
+            at("15:47:15"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert5",
+            format="prometheus",
+            replica="b",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:40:15"),
+            expires=at("15:51:55"),
+        ),
+        Report(
+            at("15:47:30"),
+            "sw2-h1/app3",
+            OK,
+            key="alert4",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:41:05"),
+        ),
+        Report(
+            at("15:48:41"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert4",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:48:41"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("rota:ops",))),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+    )
+
+
+def test_a_page_by_hand_during_the_break_of_an_alert_does_not_cover_its_return():
+    assert_guarantee_holds(
+        Report(
+            at("10:36:40"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("10:36:43"), "sw1-h2/app0", "ack", on_cause=True, duration=1800),
+        Report(
+            at("10:41:15"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:48:08"),
+            "sw1-h2/app0",
+            OK,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        PageByHand(at("10:49:49"), "sw1-h2/app0"),
+        Report(
+            at("10:49:56"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:50:22"),
+            "sw1-h2/app0",
+            OK,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:54:40"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("ops-chat",), after=120, escalate=(Step(300, ("rota:ops",)),)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )
+
+
+def test_an_alert_that_a_person_resolves_before_its_summary_is_reported_as_past():
+    assert_guarantee_holds(
+        Report(
+            at("17:47:30"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert4",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("17:53:10"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("17:53:26"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert8",
+            format="alertmanager",
+            replica="b",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("17:53:26"),
+        ),
+        Act(at("17:53:38"), "sw2-h1/app0", "resolve"),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+    )
+
+
+def test_no_update_announces_a_worse_alert_while_its_page_waits_for_grouping():
+    assert_guarantee_holds(
+        Report(at("04:48:32.8"), "sw1-h0/app0", WARNING, key="alert1", team="net"),
+        Act(at("04:48:39.3"), "sw1-h0/app0", "ack", duration=600),
+        Report(at("04:53:20.6"), "sw1-h0/app0", OK, key="alert1", team="net"),
+        Report(at("04:53:21.6"), "sw1-h0/app0", CRITICAL, key="alert2", lag=3),
+        rules=(Rule("rule1", to=("alarm:team",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )
+
+
+def test_the_timeout_of_another_alerts_rule_does_not_end_the_acknowledgement_of_one_alert():
+    assert_guarantee_holds(
+        Report(
+            at("08:34:14"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("08:58:23"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert2",
+            format="opsgenie",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        SourceAck(at("08:58:38"), "sw1-h1/app0", "alert2", "opsgenie"),
+        Report(
+            at("09:12:51"),
+            "sw1-h1/app0",
+            OK,
+            key="alert1",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        rules=(
+            Rule("rule0", to=("rota:ops",)),
+            Rule("rule1", to=("rota:ops",), states=(CRITICAL, UNKNOWN), ack_timeout=1200),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )
+
+
+def test_a_chat_in_the_fallback_gets_no_page_for_each_alert_that_joins():
+    assert_guarantee_holds(
+        Outage(at("16:25:18"), at("17:39:30"), "web-chat", False),
+        Outage(at("16:25:18"), at("17:39:30"), "boss-phone", True),
+        Report(
+            at("16:25:42"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("16:28:04"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert12",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("16:28:04"),
+        ),
+        Report(
+            at("16:29:00"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert10",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:00"),
+        ),
+        Report(
+            at("16:29:25"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert11",
+            format="alertmanager",
+            replica="b",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:25"),
+        ),
+        Report(
+            at("16:31:09"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("16:33:09"),
+            "sw2-h1/app0",
+            OK,
+            key="alert10",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:00"),
+        ),
+        Report(
+            at("16:34:53"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("16:34:53"),
+        ),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        fallback=("contact:boss", "ops-chat"),
+    )
+
+
+def test_a_window_on_other_alerts_does_not_restart_the_escalation_of_one_in_a_break():
+    assert_guarantee_holds(
+        Window(at("17:54:08"), at("18:09:37"), "", label="severity:warning"),
+        Report(
+            at("18:05:04"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            team="net",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("18:06:39"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert1",
+            format="opsgenie",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+        ),
+        Report(at("18:07:08"), "sw1-h1/app0", OK),
+        Report(
+            at("18:12:05"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            team="net",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule1",
+                to=("contact:alice",),
+                states=(CRITICAL,),
+                escalate=(Step(300, ("contact:alice", "contact:bob")),),
+            ),
+            Rule("rule2", to=("rota:ops",)),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )
+
+
+def test_an_alert_that_returns_after_a_window_is_paged():
+    assert_guarantee_holds(
+        Report(
+            at("07:30:45"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            team="dba",
+            started=at("07:30:45"),
+        ),
+        Act(at("07:34:17"), "sw1-h1/app0", "cancel", on_cause=True),
+        Report(at("07:44:31"), "sw1-h1/app0", WARNING, key="alert1"),
+        Report(at("07:48:43"), "sw1-h1/app0", OK, key="alert1"),
+        Window(at("07:49:11"), at("07:53:17"), "sw1-h1"),
+        Report(at("07:53:29"), "sw1-h1/app0", WARNING, key="alert1"),
+        rules=(Rule("rule2", to=("alarm:team", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )
+
+
+def test_the_failures_of_a_plain_check_add_up_when_an_alert_begins_in_its_break():
+    assert_guarantee_holds(
+        Report(at("05:32:22"), "sw2-h0/app0", CRITICAL),
+        Act(at("05:32:53"), "sw2-h0/app0", "ack", on_cause=True, with_followers=True, duration=600, until_ok=True),
+        Report(at("05:34:49"), "sw2-h0/app0", OK),
+        Report(
+            at("05:34:53"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(at("05:35:08"), "sw2-h0/app0", CRITICAL),
+        rules=(Rule("rule0", to=("rota:ops",), after=120),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_a_page_by_hand_does_not_stand_for_the_report_of_an_alert_that_has_ended():
+    assert_guarantee_holds(
+        Report(
+            at("09:55:54"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert4",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("10:01:29"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert7",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("10:01:29"),
+        ),
+        Report(
+            at("10:03:22"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        PageByHand(at("10:04:30"), "sw1-h2/app0"),
+        Report(
+            at("10:04:30"),
+            "sw1-h2/app0",
+            OK,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule0", to=("rota:ops", "ops-chat"), escalate=(Step(300, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+    )
+
+
+def test_another_team_gets_its_one_page_after_an_acknowledgement_within_a_window():
+    assert_guarantee_holds(
+        Window(at("07:31:26"), at("07:40:07"), "", label="monitor:staging"),
+        Report(
+            at("07:32:26"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert4",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("07:32:29"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert5",
+            team="net",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        Act(at("07:35:39"), "sw2-h0/app3", "ack", on_cause=True, with_followers=True),
+        Act(at("07:43:50"), "sw2-h0/app3", "ack", on_cause=True),
+        rules=(Rule("rule0", to=("ops-chat",), label="priority:P1"), Rule("rule2", to=("rota:ops",), team="net")),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_an_alarm_that_leaves_its_group_does_not_announce_its_state_again():
+    assert_guarantee_holds(
+        Report(
+            at("07:32:40"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(at("07:32:54"), "sw2-h0", CRITICAL),
+        Report(
+            at("08:11:32"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("08:23:38"), "sw2-h0", OK),
+        rules=(Rule("rule1", to=("contact:alice",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_no_alert_waits_for_a_summary_to_a_fallback_that_has_received_nothing():
+    assert_guarantee_holds(
+        Outage(at("05:36:53"), at("06:06:03"), "boss-phone", False),
+        Report(
+            at("05:38:42"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            team="dba",
+            started=at("05:38:42"),
+        ),
+        Report(
+            at("05:40:00"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            started=at("05:40:00"),
+        ),
+        Report(
+            at("05:41:12"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            team="net",
+            started=at("05:41:12"),
+        ),
+        rules=(Rule("rule0", to=("rota:dba",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        fallback=("contact:boss",),
+    )
+
+
+def test_the_end_of_a_snooze_does_not_page_a_follower_of_an_acknowledged_group():
+    assert_guarantee_holds(
+        Report(at("17:32:59"), "sw1-h0", CRITICAL),
+        Report(
+            at("18:02:41"),
+            "sw1-h0/app2",
+            CRITICAL,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("18:06:20"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert1",
+            format="opsgenie",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("18:17:04"), "sw1-h0/app0", "ack", on_cause=True),
+        Act(at("18:17:04"), "sw1-h0/app0", "snooze", on_cause=True, with_followers=True, duration=1800),
+        Report(
+            at("18:32:56"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("18:35:06"),
+            "sw1-h0/app0",
+            OK,
+            key="alert1",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )
+
+
+def test_an_alarm_that_is_marked_as_not_notified_does_not_wait_for_its_repair():
+    assert_guarantee_holds(
+        SaveRule(at("11:36:21"), Rule("rule3", to=("pager",), states=(CRITICAL, UNKNOWN))),
+        Outage(at("17:06:09"), at("21:01:11"), "webhook", False),
+        Outage(at("17:06:09"), at("21:01:11"), "boss-phone", False),
+        Report(
+            at("17:18:39"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Repair(at("17:18:39"), "sw2-h0/app0", at("17:24:39"), "runner_dies", at("17:28:39")),
+        Report(
+            at("17:23:34"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        rules=(Rule("webhook", direct=True),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        fallback=("contact:boss",),
+    )
+
+
+def test_alerts_share_a_summary_after_a_source_has_acknowledged_one():
+    assert_guarantee_holds(
+        Report(
+            at("11:42:55.5"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        SourceAck(at("11:44:49.5"), "sw2-h0/app0", "alert1", "pagerduty"),
+        Report(
+            at("11:45:18.4"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("11:46:15.3"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), after=30),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )
+
+
+def test_an_alert_waits_for_the_summary_although_it_ends_an_acknowledgement():
+    assert_guarantee_holds(
+        Report(
+            at("13:42:15.3"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert4",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("13:44:13.5"),
+            "sw2-h0/app3",
+            WARNING,
+            key="alert5",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("13:44:15.3"),
+            "sw2-h0/app3",
+            OK,
+            key="alert4",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        SourceAck(at("13:44:56"), "sw2-h0/app3", "alert5", "pagerduty"),
+        Report(
+            at("13:46:01.3"), "sw2-h0/app3", WARNING, key="alert6", labels={"severity": "warning", "priority": "P4"}
+        ),
+        rules=(Rule("rule0", to=("pager",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )
+
+
+def test_the_first_alert_beside_a_plain_check_is_named_at_once():
+    assert_guarantee_holds(
+        Report(
+            at("11:58:24"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert2",
+            team="dba",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(at("11:58:48"), "sw2-h1/app0", OK),
+        Report(at("11:59:09"), "sw2-h1/app0", CRITICAL),
+        Report(
+            at("11:59:59"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+    )
+
+
+def test_a_plain_check_keeps_its_clock_if_it_follows_an_alert_while_the_sender_is_down():
+    assert_guarantee_holds(
+        Restart(at("18:24:35"), at("18:31:46")),
+        Report(at("18:25:29"), "sw1-h2/app2", WARNING),
+        Report(at("18:26:12"), "sw1-h2/app2", WARNING, key="alert3", team="dba"),
+        Report(at("18:26:30"), "sw1-h2/app2", OK),
+        Report(at("18:27:18"), "sw1-h2/app2", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat"), after=300),),
+        hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+    )
+
+
+def test_alerts_share_a_summary_while_the_fallback_is_being_retried():
+    assert_guarantee_holds(
+        Outage(at("03:38:17"), at("03:45:42"), "boss-phone", False),
+        Report(
+            at("03:38:56"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert8",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("03:39:30"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("03:39:39"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("03:39:52"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert4",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("rota:ops",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice",), 14400, hours=(at("06:00:00"), at("22:00:00"))), Rota("dba", ("dave",), 7200)),
+        fallback=("contact:boss",),
+    )
+
+
+def test_an_alert_that_returns_from_a_milder_state_in_a_window_is_paged():
+    assert_guarantee_holds(
+        Report(
+            at("08:29:39"),
+            "sw1-h1/app5",
+            CRITICAL,
+            key="alert6",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Window(at("08:45:50"), at("08:53:25"), "", label="severity:warning"),
+        Report(
+            at("08:48:32"),
+            "sw1-h1/app5",
+            WARNING,
+            key="alert6",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("08:50:01"),
+            "sw1-h1/app5",
+            CRITICAL,
+            key="alert6",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule1",
+                to=("rota:ops", "ops-chat"),
+                states=(CRITICAL,),
+                escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )
+
+
+def test_a_failure_after_a_resolution_by_hand_is_paged_although_the_sender_was_down():
+    assert_guarantee_holds(
+        Report(at("11:40:07"), "sw1-h0/app3", CRITICAL, key="alert4", team="net"),
+        Restart(at("11:41:20"), at("11:51:57")),
+        Act(at("11:46:21"), "sw1-h0/app3", "resolve"),
+        Report(at("11:46:37"), "sw1-h0/app3", CRITICAL),
+        rules=(Rule("rule1", to=("rota:ops", "ops-chat"), terse=True),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+    )
+
+
+def test_an_alert_that_was_first_paged_as_a_warning_is_paged_when_it_is_critical_again():
+    assert_guarantee_holds(
+        Report(
+            at("15:23:53"),
+            "sw1-h0/app2",
+            CRITICAL,
+            key="alert4",
+            format="alertmanager",
+            team="net",
+            started=at("15:23:53"),
+        ),
+        Report(at("15:26:09"), "sw1-h0/app2", CRITICAL, key="alert3"),
+        Report(at("15:29:08"), "sw1-h0/app2", CRITICAL),
+        Report(at("15:30:11"), "sw1-h0/app2", WARNING),
+        Report(at("15:43:23"), "sw1-h0/app2", CRITICAL),
+        rules=(Rule("rule0", to=("rota:ops",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+    )
+
+
+def test_a_worse_state_at_the_fallback_does_not_delay_the_next_alert():
+    assert_guarantee_holds(
+        SaveRule(at("04:01:14"), Rule("rule0", to=("rota:ops",))),
+        Report(
+            at("04:09:13"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("04:09:13"),
+        ),
+        Act(at("04:09:14"), "sw2-h1/app0", "ack", on_cause=True, with_followers=True),
+        Report(
+            at("04:11:57"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert2",
+            format="alertmanager",
+            replica="b",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("04:11:57"),
+        ),
+        Report(
+            at("04:12:49"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("04:13:57"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert4",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(),
+        hosts=(Host("sw2-h1", parent="sw2"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave",), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        fallback=("noc",),
+    )
+
+
+def test_a_restarted_worker_keeps_the_last_ok_check_of_an_alarm_that_a_person_resolves():
+    assert_guarantee_holds(
+        Report(at("11:49:20"), "sw2", CRITICAL),
+        Report(
+            at("11:54:04"),
+            "sw2-h0/app3",
+            OK,
+            key="alert4",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("11:55:07"),
+            "sw2-h0/app3",
+            WARNING,
+            key="alert5",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        WorkerRestart(at("11:57:54")),
+        Act(at("11:57:56"), "sw2-h0/app3", "resolve"),
+        Report(
+            at("11:58:29"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:03:09"),
+        ),
+        Restart(at("11:59:24"), at("12:09:46")),
+        Report(
+            at("12:01:59"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:06:39"),
+        ),
+        Report(
+            at("12:06:39"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:11:19"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_a_step_that_had_nobody_on_call_pages_the_next_shift_after_the_rules_hours():
+    assert_guarantee_holds(
+        DisableUser(at("16:39:15"), "bob"),
+        Report(
+            at("17:43:30"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Absence(at("17:46:42"), at("18:01:26"), "alice"),
+        rules=(
+            Rule(
+                "rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),), hours=(at("08:00:00"), at("18:00:00"))
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )
+
+
+def test_each_teams_alert_keeps_its_step_in_the_next_alarm():
+    assert_guarantee_holds(
+        Report(at("07:53:13"), "sw2-h0/app0", WARNING, key="alert1", team="web"),
+        SaveRule(
+            at("07:56:29"), Rule("rule0", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),))
+        ),
+        Report(at("07:57:16"), "sw2-h0/app0", WARNING, key="alert2", team="dba"),
+        Report(at("08:11:17"), "sw2-h0/app0", OK),
+        Report(at("08:14:16"), "sw2-h0/app0", WARNING, key="alert1", team="web"),
+        Report(at("08:16:16"), "sw2-h0/app0", WARNING, key="alert2", team="dba"),
+        rules=(),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+    )
+
+
+def test_a_page_by_hand_goes_on_when_only_an_acknowledged_alert_is_left():
+    assert_guarantee_holds(
+        Report(
+            at("07:43:02"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("07:44:46"), "sw1-h0/app0", CRITICAL),
+        PageByHand(at("07:46:20"), "sw1-h0/app0"),
+        SourceAck(at("07:46:35"), "sw1-h0/app0", "alert1", "opsgenie"),
+        Report(at("07:48:47"), "sw1-h0/app0", OK),
+        rules=(
+            Rule(
+                "rule2", to=("rota:ops", "ops-chat"), escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        ladders={"dave": (Channel("dave-sms", after=60), Channel("dave-call", after=240))},
+    )
+
+
+def test_an_alert_keeps_its_step_if_its_group_ends_during_its_short_recovery():
+    assert_guarantee_holds(
+        Report(at("02:01:28"), "sw2-h0", CRITICAL),
+        Report(
+            at("02:05:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("02:05:56"), "sw2-h0/app0", "ack"),
+        Report(
+            at("02:10:37"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("02:10:37"),
+            expires=at("02:15:17"),
+        ),
+        Report(at("02:16:44"), "sw2-h0", OK),
+        Report(
+            at("02:20:07"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("02:20:07"),
+            expires=at("02:24:47"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_a_check_that_gets_worse_after_a_state_set_by_hand_is_paged_at_once():
+    assert_guarantee_holds(
+        Report(at("08:38:35"), "sw2-h0/app0", WARNING),
+        Report(
+            at("08:39:34"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("08:41:53"), "sw2-h0/app0", "changestate", state=WARNING),
+        Report(at("08:42:15"), "sw2-h0/app0", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_an_alert_whose_acknowledgement_expires_starts_at_the_first_step():
+    assert_guarantee_holds(
+        Report(
+            at("03:39:39"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("03:39:42"), "sw1-h1/app0", "ack", on_cause=True),
+        Report(
+            at("03:41:36"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("03:42:54"),
+            "sw1-h1/app0",
+            OK,
+            key="alert3",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        AskWhy(at("03:58:02"), "sw1-h1/app0"),
+        rules=(
+            Rule(
+                "rule1",
+                to=("rota:ops", "ops-chat"),
+                escalate=(Step(900, ("rota:dba",)), Step(600, ("contact:boss",))),
+                ack_timeout=1200,
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )
+
+
+def test_another_rules_page_is_enough_for_a_team_whose_alert_somebody_else_has_muted():
+    assert_guarantee_holds(
+        Report(at("05:41:32"), "sw1-h1/app0", CRITICAL, key="alert1", team="net"),
+        Report(
+            at("05:41:41"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            started=at("05:38:11"),
+            expires=at("05:46:21"),
+        ),
+        Report(at("05:42:16"), "sw1-h1/app0", OK, key="alert1", team="net"),
+        Report(at("05:45:30"), "sw1-h1/app0", CRITICAL, key="alert1", team="net"),
+        Act(at("05:46:06"), "sw1-h1/app0", "cancel"),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")), Rule("rule1", to=("rota:ops",), team="net", after=120)),
+        hosts=(Host("sw1-h1", parent="sw1"),),
+    )
+
+
+def test_a_fallback_page_names_the_ended_alert_that_it_is_about():
+    assert_guarantee_holds(
+        Outage(at("02:40:41"), at("03:59:28"), "bob@example.org", False),
+        Report(
+            at("02:41:02"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            started=at("02:38:42"),
+            expires=at("02:45:42"),
+        ),
+        Act(at("02:41:38"), "sw2-h1/app0", "snooze", on_cause=True, with_followers=True, duration=1800),
+        Report(
+            at("02:42:12"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            started=at("02:38:42"),
+            expires=at("02:46:52"),
+        ),
+        Report(at("02:43:22"), "sw2-h1/app0", CRITICAL, key="alert1", format="alertmanager", started=at("02:43:22")),
+        Report(at("02:45:47"), "sw2-h1/app0", OK, key="alert1", format="alertmanager", started=at("02:43:22")),
+        Report(
+            at("02:46:52"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            started=at("02:38:42"),
+            expires=at("02:51:32"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=120),),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+    )
+
+
+def test_a_page_does_not_announce_a_worse_state_that_an_update_has_announced():
+    assert_guarantee_holds(
+        Absence(at("14:50:19"), at("17:16:43"), "dave", replacement="carol"),
+        Absence(at("15:12:05"), at("16:50:18"), "bob", replacement="carol"),
+        Report(
+            at("15:34:30"),
+            "sw2-h0/app3",
+            WARNING,
+            key="alert13",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("15:34:30"),
+        ),
+        Report(
+            at("15:35:33"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert8",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:35:33"),
+        ),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat"), after=30),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )
+
+
+def test_a_page_about_an_ended_alert_covers_the_firing_one_that_it_lists():
+    assert_guarantee_holds(
+        GroupingLag(at("17:16:53"), at("17:17:42")),
+        Report(
+            at("17:16:56"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            started=at("17:16:56"),
+        ),
+        Report(at("17:16:58"), "sw2-h0/app0", CRITICAL, key="alert2"),
+        Report(at("17:17:27"), "sw2-h0/app0", OK, key="alert2"),
+        rules=(Rule("rule0", to=("rota:ops",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_the_recovery_of_one_alert_does_not_rule_out_the_cause_of_another():
+    assert_guarantee_holds(
+        Report(at("07:53:49"), "sw1-h0", CRITICAL),
+        Report(
+            at("07:54:03"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("07:58:18"),
+            "sw1-h0/app0",
+            OK,
+            key="alert1",
+            team="dba",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("08:00:12"), "sw1-h0/app0", "resolve"),
+        Report(
+            at("08:01:04"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        rules=(Rule("rule1", to=("alarm:team",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+    )
+
+
+def test_an_acknowledgement_within_a_window_ends_a_page_by_hand():
+    assert_guarantee_holds(
+        Window(at("07:02:36"), at("07:16:08"), "sw1-h0"),
+        Report(
+            at("07:02:55"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        PageByHand(at("07:03:02"), "sw1-h0/app0", to="rota:ops"),
+        Act(at("07:06:02"), "sw1-h0/app0", "ack", on_cause=True, duration=1800),
+        rules=(),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+        fallback=("contact:boss",),
+        ladders={"boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240))},
+    )
+
+
+def test_an_acknowledgement_of_one_alert_does_not_end_a_page_by_hand():
+    assert_guarantee_holds(
+        Report(
+            at("07:43:56"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Window(at("07:44:02"), at("08:04:08"), "sw1-h1"),
+        Report(
+            at("07:44:39"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("07:44:39"),
+        ),
+        PageByHand(at("07:50:12"), "sw1-h1/app0", to="contact:carol"),
+        SourceAck(at("08:02:24"), "sw1-h1/app0", "alert1", "pagerduty"),
+        Report(
+            at("08:03:06"),
+            "sw1-h1/app0",
+            OK,
+            key="alert2",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("07:44:39"),
+        ),
+        rules=(),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        ladders={"carol": (Channel("carol-phone"), Channel("carol-sms"), Channel("carol-call", after=1200))},
+    )
+
+
+def test_an_alert_that_returns_beside_a_newer_one_keeps_its_step():
+    assert_guarantee_holds(
+        Report(at("12:51:52"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        Report(at("12:54:09"), "sw2-h0/app0", OK),
+        Report(at("12:56:06"), "sw2-h0/app0", CRITICAL),
+        Report(at("12:57:26"), "sw2-h0/app0", CRITICAL, key="alert1", team="web"),
+        Report(at("12:58:53"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+    )
+
+
+def test_a_worse_state_that_a_page_already_showed_needs_no_report_once_it_has_ended():
+    assert_guarantee_holds(
+        Override(at("15:54:05"), at("16:49:39"), "ops", "alice"),
+        Report(
+            at("15:57:36"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="net",
+            started=at("15:57:36"),
+            expires=at("16:02:16"),
+        ),
+        Report(at("15:57:46"), "sw1-h2/app0", WARNING),
+        Report(
+            at("15:58:46"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="net",
+            started=at("15:57:36"),
+            expires=at("16:03:26"),
+        ),
+        Report(at("16:00:51"), "sw1-h2/app0", CRITICAL),
+        Report(at("16:01:09"), "sw1-h2/app0", OK),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+    )
+
+
+def test_the_end_of_a_window_does_not_page_an_alert_whose_group_is_snoozed():
+    assert_guarantee_holds(
+        Report(
+            at("07:30:48"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+        ),
+        Window(at("07:30:58"), at("07:40:16"), "", label="priority:P3"),
+        Report(
+            at("07:32:56"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Report(at("07:34:49"), "sw2-h1", UNKNOWN),
+        Act(at("07:36:28"), "sw2-h1", "snooze", on_cause=True, duration=600),
+        rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+    )
+
+
+def test_an_expired_acknowledgement_does_not_page_an_alert_whose_group_is_acknowledged():
+    assert_guarantee_holds(
+        Report(
+            at("10:04:51"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert4",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(at("10:07:56"), "sw2-h0", UNKNOWN),
+        Act(at("10:09:14"), "sw2-h0/app2", "ack", on_cause=True, duration=1800, until_ok=True),
+        Report(
+            at("10:24:40"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert3",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        SourceAck(at("10:31:09"), "sw2-h0/app2", "alert4", "opsgenie"),
+        rules=(Rule("rule1", to=("rota:ops",), ack_timeout=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_a_resolved_alert_rejoins_its_host_after_a_restart_of_the_worker():
+    assert_guarantee_holds(
+        Report(at("13:36:07"), "sw2-h1", CRITICAL),
+        Report(
+            at("13:39:12"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        WorkerRestart(at("13:39:15")),
+        Act(at("13:41:02"), "sw2-h1/app0", "resolve", key="alert1"),
+        Report(
+            at("13:46:13"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+    )
+
+
+def test_the_fallback_is_paged_when_an_alert_reaches_the_state_of_one_that_has_ended():
+    assert_guarantee_holds(
+        Report(
+            at("03:56:59"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("03:57:01"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert3",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("04:10:58"),
+            "sw1-h1/app0",
+            OK,
+            key="alert2",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("04:35:34"), "sw1-h1/app0", "changestate", state=CRITICAL),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400),
+        ),
+        fallback=("contact:boss",),
+    )
+
+
+def test_a_snooze_does_not_cover_a_check_that_returns_as_bad_as_another_alert():
+    assert_guarantee_holds(
+        Report(
+            at("02:08:28"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(at("02:09:06"), "sw2-h0/app2", WARNING),
+        Act(at("02:09:07"), "sw2-h0/app2", "snooze", duration=1800),
+        Report(at("02:09:26"), "sw2-h0/app2", OK),
+        Report(at("02:09:41"), "sw2-h0/app2", CRITICAL),
+        rules=(Rule("rule1", to=("ops-chat",), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_a_redelivered_alert_does_not_announce_its_state_again():
+    assert_guarantee_holds(
+        Report(
+            at("15:30:08"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert1",
+            team="web",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("15:30:14.3"), "sw1-h0/app0", "ack", duration=1800),
+        Report(
+            at("15:33:43.7"), "sw1-h0/app0", CRITICAL, key="alert4", labels={"severity": "critical", "priority": "P3"}
+        ),
+        WorkerRestart(at("15:34:09.6")),
+        rules=(Rule("rule1", to=("alarm:team",), ack_timeout=300),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )
+
+
+def test_the_retry_of_a_failed_summary_is_not_a_reminder():
+    assert_guarantee_holds(
+        Report(at("09:29:53"), "sw2-h0/queue", CRITICAL, key="key0-0"),
+        Repair(at("09:29:53"), "sw2-h0/queue", at("09:35:53"), "runner_dies", at("09:39:53")),
+        Outage(at("09:40:40"), at("10:07:38"), "bob@example.org", True),
+        Outage(at("09:40:40"), at("10:07:38"), "alice-phone", True),
+        Report(at("09:54:14"), "sw2-h0/queue", CRITICAL, key="key2-1"),
+        rules=(
+            Rule("rule0", to=("contact:alice",), escalate=(Step(900, ("contact:alice", "contact:bob")),), repeat=3600),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_a_snooze_of_a_state_set_by_hand_does_not_cover_a_worse_return():
+    assert_guarantee_holds(
+        Report(at("07:54:06"), "sw1-h1/app0", CRITICAL, key="alert2"),
+        Report(at("07:54:39"), "sw1-h1/app0", CRITICAL, key="alert1", team="dba"),
+        Act(at("07:55:13"), "sw1-h1/app0", "changestate", state=WARNING),
+        Act(at("07:59:18"), "sw1-h1/app0", "snooze", on_cause=True, duration=600),
+        Report(at("08:01:45"), "sw1-h1/app0", OK, key="alert1", team="dba"),
+        Report(at("08:06:21"), "sw1-h1/app0", CRITICAL, key="alert1", team="dba"),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )

@@ -1,0 +1,136 @@
+"""Rare coincidences for a single check."""
+
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Act,
+    DisableUser,
+    Host,
+    Outage,
+    Repair,
+    Report,
+    Restart,
+    Rota,
+    Rule,
+    SaveRule,
+    Step,
+    Window,
+)
+from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
+
+
+def test_a_rule_that_names_nobody_reminds_the_fallback_that_it_paged():
+    assert_guarantee_holds(
+        Report(at("05:19:55"), "sw2-h0/disk", CRITICAL),
+        Act(at("05:25:53"), "sw2-h0/disk", "ack", on_cause=True),
+        Report(at("05:30:33"), "sw2-h0/disk", OK),
+        Report(at("05:32:28"), "sw2-h0/disk", CRITICAL),
+        Report(at("05:35:57"), "sw2-h0/disk", OK),
+        Report(at("05:38:24"), "sw2-h0/disk", CRITICAL),
+        Report(at("05:47:17"), "sw2-h0/disk", OK),
+        Report(at("05:48:13"), "sw2-h0/disk", CRITICAL),
+        rules=(Rule("rule0", to=("ops-chat",), after=300), Rule("rule1", to=("alarm:team",), repeat=1800)),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+        fallback=("noc",),
+        flapping=(3, 600),
+        resolve_delay=900,
+    )
+
+
+def test_reminders_count_from_the_page_that_another_rule_sent():
+    assert_guarantee_holds(
+        Report(at("07:49:04"), "sw2", UNKNOWN),
+        rules=(
+            Rule("rule0", to=("contact:alice",), after=300, escalate=(Step(300, ("contact:alice", "contact:bob")),)),
+            Rule("rule1", to=("rota:ops",), repeat=1800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        resolve_delay=60,
+    )
+
+
+def test_a_disabled_user_gets_no_updates():
+    assert_guarantee_holds(
+        Report(at("07:43:36"), "sw1-h3/http", CRITICAL),
+        DisableUser(at("08:15:46"), "boss"),
+        Report(at("08:59:49"), "sw1-h3/http", OK),
+        rules=(Rule("rule1", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)), Step(600, ("contact:boss",)))),),
+        hosts=(Host("sw1-h3", parent="sw1", team="net"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_rule_does_not_rely_on_a_page_from_before_its_problem():
+    assert_guarantee_holds(
+        Report(at("07:41:57"), "sw2", CRITICAL),
+        Report(at("07:42:00"), "sw2", OK),
+        Report(at("07:43:08"), "sw2", CRITICAL),
+        Report(at("07:44:53"), "sw2", OK),
+        Report(at("07:46:20"), "sw2", CRITICAL),
+        SaveRule(at("07:51:33"), Rule("rule1", to=("alarm:team",), after=300)),
+        rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),)),),
+        flapping=(3, 600),
+        resolve_delay=60,
+    )
+
+
+def test_a_shared_report_of_a_past_problem_does_not_subscribe_beyond_the_shift():
+    assert_guarantee_holds(
+        Restart(at("15:49:34"), at("15:56:21")),
+        Report(at("15:50:06"), "sw2-h1/http", CRITICAL),
+        Report(at("15:53:41"), "sw2-h1/http", OK),
+        rules=(Rule("rule1", to=("rota:ops",)), Rule("rule2", to=("rota:ops",))),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 7200)),
+        resolve_delay=900,
+    )
+
+
+def test_the_fallback_follows_when_a_crash_loop_stays_down_and_its_page_fails():
+    assert_guarantee_holds(
+        Report(at("04:12:55"), "sw2-h0/http", CRITICAL),
+        Report(at("04:21:01"), "sw2-h0/http", OK),
+        Report(at("04:22:34"), "sw2-h0/http", CRITICAL),
+        Outage(at("04:28:03"), at("07:45:44"), "ops-chat", True),
+        Report(at("04:36:05"), "sw2-h0/http", OK),
+        Report(at("04:38:14"), "sw2-h0/http", CRITICAL),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_shift_that_begins_during_the_wait_for_a_repair_does_not_delay_the_next_step():
+    assert_guarantee_holds(
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "succeeded", at("08:00:45")),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        resolve_delay=300,
+    )
+
+
+def test_the_wait_for_a_repair_ends_before_the_hours_of_the_rule_do():
+    assert_guarantee_holds(
+        Report(at("17:55:59"), "sw1", CRITICAL),
+        Repair(at("17:55:59"), "sw1", at("18:01:59"), "failed", at("18:05:59")),
+        rules=(Rule("rule1", to=("rota:ops",), hours=(at("08:00:00"), at("18:00:00"))),),
+        resolve_delay=60,
+    )
+
+
+def test_a_failure_after_a_cancelled_alarm_is_reported_although_the_sender_was_down():
+    assert_guarantee_holds(
+        Report(at("11:59:46"), "sw1-h3/sql", CRITICAL),
+        Window(at("11:59:49"), at("12:30:24"), "sw1-h3"),
+        Act(at("11:59:52"), "sw1-h3/sql", "cancel"),
+        Restart(at("12:54:49"), at("13:02:23")),
+        Report(at("13:00:24"), "sw1-h3/sql", OK),
+        rules=(Rule("rule0", to=("contact:alice",)),),
+        hosts=(Host("sw1-h3", parent="sw1", team="web"),),
+    )

@@ -1,0 +1,581 @@
+"""Rare coincidences for causes and their followers."""
+
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Act,
+    Channel,
+    DisableUser,
+    Host,
+    Outage,
+    Override,
+    Repair,
+    Report,
+    Restart,
+    Rota,
+    Rule,
+    SaveRule,
+    Step,
+    Window,
+)
+from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
+
+
+def test_a_cause_is_paged_on_time_while_its_followers_wait():
+    assert_guarantee_holds(
+        Report(at("07:48:53.7"), "sw1-h0", CRITICAL),
+        Report(at("07:49:27.7"), "sw1", CRITICAL),
+        Report(at("07:49:47.9"), "sw1", OK),
+        Report(at("07:50:37.3"), "sw1", CRITICAL),
+        Report(at("07:50:53.2"), "sw1", OK),
+        Report(at("07:51:03.4"), "sw1", CRITICAL),
+        Report(at("07:51:19.8"), "sw1", OK),
+        Report(at("07:52:20.1"), "sw1", CRITICAL),
+        rules=(Rule("rule0", to=("pager",), after=300),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_keeps_its_step_under_a_cause_that_has_paged_before():
+    assert_guarantee_holds(
+        Report(at("03:44:26"), "sw1-h1", CRITICAL),
+        Report(at("03:44:26"), "sw2-h0", CRITICAL),
+        Report(at("03:44:26"), "sw1-h3", CRITICAL),
+        Report(at("03:44:51"), "sw1", CRITICAL),
+        Report(at("03:45:16"), "core", CRITICAL),
+        Report(at("03:52:45"), "sw1", OK),
+        Restart(at("03:52:48"), at("04:01:59")),
+        Report(at("03:56:24"), "sw1", CRITICAL),
+        Report(at("03:56:26"), "sw1", OK),
+        Report(at("03:57:38"), "sw1", CRITICAL),
+        Report(at("03:57:40"), "sw1", OK),
+        rules=(Rule("rule2", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)),)),),
+        hosts=(
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("sw1-h3", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="net"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200),
+            Rota("dba", ("dave",), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        flapping=(3, 600),
+        resolve_delay=300,
+    )
+
+
+def test_a_cause_that_fails_again_during_the_escalation_of_its_followers_is_paged():
+    assert_guarantee_holds(
+        Report(at("07:42:37"), "sw1-h0", CRITICAL),
+        Report(at("07:42:45"), "sw1-h0/disk", CRITICAL),
+        Report(at("07:56:29"), "sw1-h0", OK),
+        Report(at("08:02:31"), "sw1-h0", CRITICAL),
+        rules=(
+            Rule("rule0", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),
+            Rule("rule2", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN)),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        fallback=("contact:boss", "ops-chat"),
+        resolve_delay=900,
+    )
+
+
+def test_muting_a_follower_does_not_restart_the_steps_of_its_cause():
+    assert_guarantee_holds(
+        Report(at("08:43:39"), "sw1", CRITICAL),
+        Report(at("08:43:52"), "sw1-h1/sql", CRITICAL),
+        Report(at("08:43:59"), "sw1", OK),
+        Report(at("08:46:42"), "sw1", CRITICAL),
+        Report(at("08:48:19"), "sw1", OK),
+        Act(at("08:48:23"), "sw1-h1/sql", "snooze", duration=120),
+        Report(at("08:51:46"), "sw1", CRITICAL),
+        rules=(
+            Rule(
+                "rule1", to=("rota:ops",), after=30, escalate=(Step(600, ("rota:ops/2",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        resolve_delay=900,
+    )
+
+
+def test_a_stale_link_to_a_cause_does_not_cover_a_short_failure():
+    assert_guarantee_holds(
+        Report(at("12:33:56"), "sw1-h2/sql", CRITICAL),
+        Report(at("12:33:56"), "sw1-h2", CRITICAL),
+        Act(at("12:34:01"), "sw1-h2", "ack"),
+        Report(at("12:38:27"), "sw1-h2/sql", OK),
+        Report(at("12:39:53"), "sw1-h2/sql", CRITICAL),
+        Report(at("12:39:54"), "sw1-h2/sql", OK),
+        rules=(Rule("rule1", to=("rota:ops",)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_stale_link_to_a_cause_does_not_mute_a_short_failure():
+    assert_guarantee_holds(
+        Report(at("09:59:03"), "sw2-h1/disk", CRITICAL),
+        Window(at("09:59:05"), at("10:15:56"), "sw2"),
+        Report(at("09:59:05"), "sw2", CRITICAL),
+        Report(at("10:00:56"), "sw2-h1/disk", OK),
+        Report(at("10:01:34"), "sw2", OK),
+        Report(at("10:01:50"), "sw2-h1/disk", CRITICAL),
+        Report(at("10:01:51"), "sw2-h1/disk", OK),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_page_about_the_cause_does_not_cover_a_follower_that_was_ok():
+    assert_guarantee_holds(
+        Report(at("14:31:16"), "sw2-h1/http", CRITICAL),
+        Report(at("14:31:18"), "sw2-h1", CRITICAL),
+        Report(at("14:31:21"), "sw2-h1/http", OK),
+        Report(at("14:32:45"), "sw2-h1/http", CRITICAL),
+        Report(at("14:32:46"), "sw2-h1/http", OK),
+        Report(at("14:32:46"), "sw2-h1", OK),
+        rules=(Rule("rule1", to=("alarm:team",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_that_a_delivered_page_counted_gets_no_second_one():
+    assert_guarantee_holds(
+        Report(at("11:39:31"), "sw2-h0", CRITICAL),
+        Report(at("11:39:34"), "sw2-h1/sql", CRITICAL),
+        Report(at("11:39:35"), "sw2", CRITICAL),
+        Act(at("11:39:35"), "sw2", "ack", on_cause=True, with_followers=True, until_ok=True),
+        Report(at("11:39:43"), "sw2-h0/http", CRITICAL),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2"), Host("sw2-h1", parent="sw2", team="dba")),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_that_a_pending_page_counted_gets_no_second_one():
+    assert_guarantee_holds(
+        Report(at("05:49:37"), "sw1", UNKNOWN),
+        Report(at("05:49:39"), "sw1-h3/sql", CRITICAL),
+        Act(at("05:49:41"), "sw1", "snooze", on_cause=True, with_followers=True, duration=600),
+        Report(at("05:49:46"), "sw1-h0", CRITICAL),
+        Outage(at("05:54:22"), at("05:55:09"), "web-chat", False),
+        rules=(Rule("rule0", to=("alarm:team",), after=300),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"), Host("sw1-h3", parent="sw1", team="web")),
+        resolve_delay=60,
+    )
+
+
+def test_a_chat_gets_one_fallback_page_for_all_teams():
+    assert_guarantee_holds(
+        Report(at("15:31:34.2"), "sw2-h0", CRITICAL),
+        Report(at("15:31:34.3"), "sw2-h1", CRITICAL),
+        Report(at("15:31:34.5"), "sw1-h1", CRITICAL),
+        Report(at("15:31:38.5"), "sw2", CRITICAL),
+        Report(at("15:31:38.6"), "sw1", CRITICAL),
+        Report(at("15:31:42.1"), "core", CRITICAL),
+        Outage(at("15:32:04"), at("17:02:37"), "alice-phone", False),
+        Outage(at("15:32:04"), at("17:02:37"), "erin@example.org", True),
+        Outage(at("15:32:04"), at("17:02:37"), "boss-phone", True),
+        rules=(
+            Rule("rule0", to=("alarm:team",)),
+            Rule("rule1", to=("alarm:team", "ops-chat"), after=300, escalate=(Step(600, ("contact:boss",)),)),
+        ),
+        hosts=(
+            Host("sw1-h1", parent="sw1"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+            Host("sw2-h1", parent="sw2", team="net"),
+        ),
+        rotas=(Rota("ops", ("alice",), 14400), Rota("dba", ("dave", "erin"), 28800)),
+        fallback=("contact:boss", "ops-chat"),
+        resolve_delay=60,
+    )
+
+
+def test_a_rule_that_names_nobody_reminds_the_fallback_that_another_rule_paged():
+    assert_guarantee_holds(
+        SaveRule(at("04:11:34"), Rule("rule0", to=("pager",), states=(CRITICAL, UNKNOWN))),
+        Report(at("07:56:29"), "sw1-h1/http", CRITICAL),
+        Report(at("07:56:39"), "sw2-h0/http", CRITICAL),
+        Report(at("07:56:44"), "sw1-h2/http", CRITICAL),
+        Report(at("07:56:46"), "sw1-h0/http", CRITICAL),
+        Report(at("07:56:49"), "sw2-h0/sql", CRITICAL),
+        rules=(Rule("rule1", to=("alarm:team",), repeat=1800),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="dba"),
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw1-h2", parent="sw1", team="net"),
+            Host("sw2-h0", parent="sw2"),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+        resolve_delay=300,
+        per_minute=1,
+    )
+
+
+def test_a_finished_escalation_does_not_start_again_outside_the_hours_of_its_rule():
+    assert_guarantee_holds(
+        Report(at("17:54:14.3"), "sw1-h1", UNKNOWN),
+        Report(at("17:54:17.2"), "sw1-h1/sql", CRITICAL),
+        rules=(
+            Rule("rule0", to=("alarm:team", "ops-chat"), after=300, escalate=(Step(600, ("contact:boss",)),)),
+            Rule(
+                "rule1", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),), hours=(at("08:00:00"), at("18:00:00"))
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1"),),
+        resolve_delay=900,
+    )
+
+
+def test_a_follower_does_not_inherit_the_step_of_alarms_without_a_team():
+    assert_guarantee_holds(
+        Report(at("06:11:52"), "sw1", CRITICAL),
+        Report(at("06:12:07"), "sw1-h0", CRITICAL),
+        Report(at("06:12:28"), "sw1-h3", CRITICAL),
+        Report(at("06:17:11"), "sw1", OK),
+        rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"), Host("sw1-h3", parent="sw1")),
+        resolve_delay=60,
+    )
+
+
+def test_a_former_cause_does_not_cover_a_problem_that_began_after_leaving_it():
+    assert_guarantee_holds(
+        Report(at("03:43:10"), "sw1", CRITICAL),
+        Report(at("03:43:33"), "sw1-h21", WARNING),
+        Restart(at("03:44:04"), at("03:55:11")),
+        Act(at("03:46:34"), "sw1", "cancel", on_cause=True),
+        Report(at("03:48:07"), "sw1-h21", CRITICAL),
+        Report(at("03:48:46"), "sw1", OK),
+        Report(at("03:48:59"), "sw1-h21", OK),
+        rules=(Rule("rule0", to=("rota:dba",), states=(CRITICAL, UNKNOWN)), Rule("rule2", to=("rota:ops",))),
+        hosts=(Host("sw1-h21", parent="sw1", team="dba"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_page_covers_a_new_follower_although_the_first_one_is_muted():
+    assert_guarantee_holds(
+        Report(at("12:12:15.6"), "sw2", CRITICAL),
+        Report(at("12:12:17.6"), "sw2-h0", CRITICAL),
+        Window(at("12:19:46"), at("12:48:41"), "sw2-h0", host_only=True),
+        Report(at("12:22:10.7"), "sw2-h0/disk", CRITICAL),
+        rules=(Rule("rule0", to=("rota:dba",), team="dba", after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_that_got_worse_while_the_sender_was_down_is_reported():
+    assert_guarantee_holds(
+        Report(at("11:37:12"), "sw2-h0", WARNING),
+        Report(at("11:37:48"), "sw2", CRITICAL),
+        Act(at("11:37:54"), "sw2", "snooze", on_cause=True, duration=600),
+        Restart(at("11:38:07"), at("11:44:23")),
+        Report(at("11:38:44"), "sw2-h0", CRITICAL),
+        Report(at("11:39:12"), "sw2", OK),
+        Report(at("11:39:40"), "sw2-h0", OK),
+        rules=(Rule("rule0", to=("rota:ops",), after=120),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_late_follower_keeps_its_step_when_the_snooze_of_its_recovered_cause_ends():
+    assert_guarantee_holds(
+        Report(at("07:42:03"), "sw1", CRITICAL),
+        Act(at("07:42:07"), "sw1", "snooze", on_cause=True, with_followers=True, duration=600),
+        Report(at("07:44:58"), "sw1-h2", UNKNOWN),
+        Report(at("07:45:12"), "sw1-h2/http", CRITICAL),
+        Report(at("07:49:33"), "sw1", OK),
+        Report(at("07:49:51"), "sw1-h2", OK),
+        rules=(Rule("rule1", to=("ops-chat",), after=120, escalate=(Step(900, ("rota:ops",)),)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        resolve_delay=900,
+    )
+
+
+def test_the_past_problem_of_a_follower_is_reported_to_its_own_team():
+    assert_guarantee_holds(
+        DisableUser(at("07:38:58"), "boss"),
+        Report(at("07:39:15"), "sw2-h0", WARNING),
+        Report(at("07:39:41"), "sw2", UNKNOWN),
+        Report(at("07:44:09"), "sw2", OK),
+        Report(at("07:44:26"), "sw2-h0", OK),
+        rules=(Rule("rule0", to=("alarm:team",), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800),
+        ),
+        resolve_delay=900,
+    )
+
+
+def test_a_shift_that_begins_during_the_wait_for_a_cause_does_not_delay_the_next_step():
+    assert_guarantee_holds(
+        Report(at("07:59:24.7"), "sw1-h0/sql", CRITICAL),
+        Report(at("07:59:24.9"), "sw1", CRITICAL),
+        Report(at("07:59:26.2"), "sw1", OK),
+        rules=(Rule("rule0", to=("rota:ops",), escalate=(Step(900, ("rota:ops/2",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400),
+        ),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_that_returns_to_the_state_in_which_its_group_was_muted_stays_muted():
+    assert_guarantee_holds(
+        Restart(at("07:56:00"), at("07:59:49")),
+        Report(at("07:56:00"), "sw2-h0/disk", CRITICAL),
+        Report(at("07:57:33"), "sw2-h1", CRITICAL),
+        Report(at("07:57:34"), "sw2", CRITICAL),
+        Report(at("07:57:36"), "core", CRITICAL),
+        Act(at("07:57:41"), "core", "snooze", on_cause=True, duration=600),
+        Report(at("08:04:38"), "sw2-h0/disk", UNKNOWN),
+        Report(at("08:06:32"), "sw2-h0/disk", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat")),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"), Host("sw2-h1", parent="sw2", team="dba")),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_does_not_wait_for_a_cause_that_has_been_paged():
+    assert_guarantee_holds(
+        Window(at("02:34:20"), at("02:44:50"), "sw2"),
+        Report(at("02:35:48.6"), "sw2-h1/disk", CRITICAL),
+        Report(at("02:36:06.7"), "sw2", CRITICAL),
+        Report(at("02:36:44.7"), "sw2-h0/disk", UNKNOWN),
+        Report(at("02:38:22"), "sw2-h0", OK),
+        Report(at("02:38:23.1"), "sw2-h1", OK),
+        Report(at("02:38:24.5"), "sw2-h1/disk", OK),
+        Report(at("02:39:00.7"), "sw2-h0", CRITICAL),
+        Report(at("02:39:01.7"), "sw2-h0", OK),
+        rules=(
+            Rule(
+                "rule1", to=("rota:ops", "ops-chat"), escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"), Host("sw2-h1", parent="sw2", team="web")),
+        resolve_delay=900,
+        groups_bursts=True,
+    )
+
+
+def test_the_end_of_a_window_does_not_page_a_follower_of_a_cancelled_cause():
+    assert_guarantee_holds(
+        Report(at("15:56:16"), "sw1", CRITICAL),
+        Report(at("15:56:16"), "sw1-h1", CRITICAL),
+        Act(at("16:00:32"), "sw1", "cancel", on_cause=True),
+        Window(at("16:15:55"), at("16:23:56"), "sw1-h1", host_only=True),
+        rules=(Rule("rule2", to=("rota:ops",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        resolve_delay=60,
+    )
+
+
+def test_the_end_of_a_snooze_does_not_page_a_follower_of_a_cancelled_cause():
+    assert_guarantee_holds(
+        Report(at("05:43:26"), "sw1-h3", CRITICAL),
+        Report(at("05:43:28"), "sw1", CRITICAL),
+        Report(at("05:43:29"), "core", CRITICAL),
+        Act(at("05:45:52"), "core", "snooze", on_cause=True, with_followers=True, duration=120),
+        Act(at("05:46:41"), "core", "cancel", on_cause=True),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_delay_rule_on_a_cause_does_not_restart_the_steps_of_its_followers():
+    assert_guarantee_holds(
+        Report(at("06:41:40.3"), "sw1-h1/http", CRITICAL),
+        Report(at("06:41:41.3"), "shop", CRITICAL),
+        Report(at("06:46:43.4"), "sw1-h1/http", OK),
+        Report(at("06:46:44.4"), "shop", OK),
+        Report(at("06:49:40.1"), "sw1-h1/http", CRITICAL),
+        Report(at("06:49:41.1"), "shop", CRITICAL),
+        Act(at("06:50:26.1"), "sw1-h1/http", "ack", on_cause=True, duration=1800),
+        Report(at("07:09:06"), "sw1-h1/http", OK),
+        Report(at("07:09:07"), "shop", OK),
+        Report(at("07:12:53.2"), "sw1-h1/http", CRITICAL),
+        Report(at("07:12:54.2"), "shop", CRITICAL),
+        rules=(
+            Rule("rule0", to=("rota:ops",), escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",)))),
+            Rule("rule2", to=("contact:alice",), ack_timeout=300),
+        ),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="web"),
+            Host("sw1-h1", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="web"),
+            Host("shop", team="web"),
+            Host("portal", team="dba"),
+        ),
+        rotas=(Rota("ops", ("alice", "bob"), 7200), Rota("dba", ("dave", "erin"), 7200)),
+        delays={"http": 120},
+        resolve_delay=300,
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql"), "portal": ("shop",)},
+    )
+
+
+def test_the_end_of_a_snooze_that_covered_only_a_cancelled_follower_pages_nobody():
+    assert_guarantee_holds(
+        Report(at("18:39:37"), "sw1", CRITICAL),
+        Act(at("18:41:54"), "sw1", "ack", on_cause=True, with_followers=True),
+        Report(at("18:53:20"), "sw1-h3", CRITICAL),
+        Act(at("18:55:13"), "sw1-h3", "cancel"),
+        Act(at("18:55:27"), "sw1", "snooze", on_cause=True, with_followers=True, duration=600),
+        Report(at("19:01:15"), "sw1-h0", CRITICAL),
+        rules=(Rule("rule1", to=("alarm:team",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"), Host("sw1-h3", parent="sw1", team="dba")),
+        resolve_delay=900,
+    )
+
+
+def test_a_page_shows_the_state_of_a_follower_that_has_just_failed_again():
+    assert_guarantee_holds(
+        Report(at("15:45:57.2"), "sw1-h1", UNKNOWN),
+        Report(at("15:51:41"), "sw1-h2", UNKNOWN),
+        Report(at("15:51:41.9"), "sw1-h1/http", UNKNOWN),
+        Report(at("15:51:42.9"), "shop", UNKNOWN),
+        Report(at("15:56:05.7"), "sw1-h1/http", OK),
+        Report(at("15:56:06.7"), "shop", OK),
+        Report(at("15:56:30.8"), "sw1-h2", OK),
+        Report(at("15:56:31.2"), "shop", CRITICAL),
+        rules=(Rule("rule1", to=("contact:alice",)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="net"),
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw1-h2", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="net"),
+            Host("shop", team="web"),
+            Host("portal", team="web"),
+        ),
+        resolve_delay=60,
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql"), "portal": ("shop",)},
+        ladders={
+            "alice": (
+                Channel("alice-sms", hours=(at("08:00:00"), at("18:00:00"))),
+                Channel("alice-call", after=180, states=(CRITICAL,)),
+            )
+        },
+    )
+
+
+def test_a_follower_keeps_its_step_when_its_host_leaves_the_group_with_it():
+    assert_guarantee_holds(
+        Report(at("07:57:24"), "sw1-h2", CRITICAL),
+        Report(at("07:58:10"), "sw1", UNKNOWN),
+        Act(at("07:58:16"), "sw1", "cancel", on_cause=True),
+        Report(at("08:10:35"), "sw1-h2/http", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        resolve_delay=300,
+    )
+
+
+def test_a_cause_is_not_reported_as_past_while_it_pages_for_its_followers():
+    assert_guarantee_holds(
+        Report(at("13:07:46"), "sw1-h45", CRITICAL),
+        Report(at("13:07:46"), "sw1", CRITICAL),
+        Restart(at("13:07:52"), at("13:17:01")),
+        Report(at("13:10:19"), "sw1", OK),
+        SaveRule(
+            at("13:18:01"),
+            Rule(
+                "rule2",
+                to=("rota:ops", "ops-chat"),
+                escalate=(Step(300, ("rota:dba",)), Step(600, ("contact:boss",))),
+                hours=(at("08:00:00"), at("18:00:00")),
+                terse=True,
+            ),
+        ),
+        rules=(Rule("rule1", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h45", parent="sw1", team="dba"),),
+        resolve_delay=900,
+    )
+
+
+def test_a_check_does_not_rejoin_a_switch_that_its_host_has_ruled_out():
+    assert_guarantee_holds(
+        Report(at("17:45:31.8"), "sw2", UNKNOWN),
+        Report(at("17:45:31.9"), "sw2-h0/disk", CRITICAL),
+        Act(at("17:45:38.7"), "sw2", "ack", on_cause=True),
+        Report(at("17:50:14.7"), "sw2-h0", OK),
+        Report(at("17:57:02.9"), "sw2-h0", CRITICAL),
+        Window(at("18:11:52"), at("18:41:19"), "sw2", host_only=True),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_keeps_its_step_when_its_cause_is_muted_after_it_has_left():
+    assert_guarantee_holds(
+        Report(at("04:04:18"), "sw1-h1/http", CRITICAL),
+        Report(at("04:05:38"), "sw1", CRITICAL),
+        SaveRule(
+            at("04:07:28"), Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), terse=True)
+        ),
+        Override(at("04:07:29"), at("04:21:45"), "ops", "carol"),
+        Restart(at("04:10:01"), at("04:10:56")),
+        Report(at("04:10:17"), "sw1-h1", OK),
+        Act(at("04:10:34"), "sw1", "cancel", on_cause=True),
+        rules=(),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )
+
+
+def test_the_repair_of_a_later_cause_does_not_hide_a_failure_from_the_senders_downtime():
+    assert_guarantee_holds(
+        Restart(at("07:49:20"), at("07:50:20")),
+        Report(at("07:49:21"), "sw2-h1", CRITICAL),
+        Report(at("07:49:42"), "sw2", UNKNOWN),
+        Repair(at("07:49:42"), "sw2", at("07:55:42"), "refused", at("07:59:42")),
+        Report(at("07:53:26"), "sw2", OK),
+        Report(at("07:53:39"), "sw2-h1", OK),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat")),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+    )
+
+
+def test_a_follower_that_was_paged_does_not_wait_for_its_cause_when_a_snooze_ends():
+    assert_guarantee_holds(
+        SaveRule(
+            at("08:03:17.3"),
+            Rule("rule1", to=("contact:alice",), escalate=(Step(600, ("contact:alice", "contact:bob")),)),
+        ),
+        Report(at("11:53:41.3"), "sw2", UNKNOWN),
+        Report(at("11:53:43.5"), "sw2-h0", CRITICAL),
+        Act(at("11:53:48.03"), "sw2", "snooze", duration=120),
+        Report(at("11:55:22.4"), "sw2", OK),
+        rules=(),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        resolve_delay=60,
+    )
+
+
+def test_a_follower_that_was_paged_alone_is_not_paged_again_when_it_rejoins_its_group():
+    assert_guarantee_holds(
+        Report(at("11:48:47"), "sw2-h1/http", CRITICAL),
+        Report(at("11:48:47"), "sw2", CRITICAL),
+        Act(at("11:48:48"), "sw2", "ack", on_cause=True),
+        Report(at("11:53:11"), "sw2-h1", OK),
+        Report(at("11:53:49"), "sw2-h1", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team",), after=30),),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        resolve_delay=900,
+    )
