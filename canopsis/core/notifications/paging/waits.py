@@ -90,9 +90,9 @@ class Waits:
         waited_too_long = self._now >= min(until, self._wait_limit)
         if not grouping_is_behind or waited_too_long:
             return None
-        # Joining a group wakes the alarm anyway. Frequent looks would add to the backlog that it waits for.
+        # Joining a group wakes the alarm anyway. Polling often would only slow down the worker.
         interval = BACKLOG_POLL_INTERVAL if self._situation.is_joining else GROUPING_POLL_INTERVAL
-        return Verdict("grouping", until=self._now + interval)
+        return Verdict("grouping", until=min(self._now + interval, until, self._wait_limit))
 
     def _backlog_hold(self) -> Verdict | None:
         """Delay the first page about an old failure while its recovery may still be in a worker's backlog."""
