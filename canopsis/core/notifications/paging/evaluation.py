@@ -25,7 +25,7 @@ Owners = tuple[str, ...]
 
 
 class Evaluation:
-    """Is created before the stages change the notice.
+    """One rule, one open alarm and its followers. Create it before ``under`` and ``problem`` are reset.
 
     Attributes:
         after: The rule's delay for this alarm, in seconds.
@@ -56,11 +56,8 @@ class Evaluation:
     @property
     def muted_at(self) -> float | None:
         """When the alarm was acknowledged, snoozed or cancelled. None if it was not, or is grouped under another."""
-        return (
-            holds.last_mute_time(self.situation.alarm)
-            if self.situation.alarm.cause is None and not self.awaits_alert
-            else None
-        )
+        alarm = self.situation.alarm
+        return holds.last_mute_time(alarm) if alarm.cause is None and not self.awaits_alert else None
 
     def own_problem(self, muting: Muting = Muting.NONE) -> Problem:
         notice = self.notice
