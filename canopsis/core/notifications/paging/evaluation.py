@@ -35,7 +35,7 @@ class Evaluation:
 
     def __init__(self, notice: Notice, rule: ActiveRule, followers: Collection[Problem], situation: Situation) -> None:
         self.notice, self.rule, self.situation = notice, rule, situation
-        # When a cause gets a cause itself, its followers move there too. Their notices may not show that yet.
+        # An alarm that is itself grouped has no followers. Stored notices that still point to it are out of date.
         can_have_followers = rule.act.mode is Mode.PAGING and situation.alarm.cause is None
         self.followers = followers if can_have_followers else ()
         self.was_follower = bool(notice.under)
@@ -74,7 +74,7 @@ class Evaluation:
             muted_at=0.0 if muting is Muting.NONE else self._muted_since or self.situation.now,
             progress=notice.progress,
             owed_until=notice.owed_until,
-            # An escalation that has begun keeps its clock during a wait.
+            # ``known_to`` skips the wait for a cause. With ``progress``, that wait cannot postpone the next step.
             known_to=() if notice.progress else notice.known_to,
         )
 

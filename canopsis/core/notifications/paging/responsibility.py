@@ -126,7 +126,7 @@ class Escalations:
                     self._retire_run(run, team)
                 continue
 
-            # While nobody has been reached, a run whose problems have recovered also serves the acknowledged ones.
+            # If its active alarms have only recovered, keep the escalation, and use it to announce acknowledged ones.
             if run is None:
                 run = self._start_run(owners, escalates=escalates)
                 notice.progress = None
@@ -218,7 +218,7 @@ class Escalations:
         """
         if owners in self._notice.announced:
             return True
-        # Whoever handles the cause before its first page has taken it over from the people responsible for it.
+        # If somebody acknowledged the cause before its first page, the cause's own team needs no page.
         own = self._situation.find_owners([tracked for tracked in self._notice.alerts if tracked.is_firing])
         return self._evaluation.due_at is not None and owners == self._evaluation.relevant_owners(own)
 
