@@ -166,9 +166,17 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
     return MessageContent(
         reason="You are now on call. Acknowledge the alarms that you take." if has_handover else "",
         list_title=f"{counted(total, 'alarm')}{with_alerts}:",
-        items=tuple(one_line(line.text, MAX_LINE) for line in listed),
+        items=tuple(one_line(line.text, MAX_LINE) + _name_past_alerts(line.alarms[0]) for line in listed),
         list_footer=f"Not listed: {_count_statuses(omitted)}" if omitted else "",
     )
+
+
+def _name_past_alerts(alarm: DigestAlarm) -> str:
+    """Return the end of a past problem's line. Its subject names no alert, and no later message will."""
+    if not alarm.is_past or not alarm.alert_texts:
+        return ""
+    texts = [one_line(text, MAX_LINE // min(len(alarm.alert_texts), MAX_NAMED)) for text in alarm.alert_texts]
+    return f" ({join_names(texts, total=alarm.alert_count)})"
 
 
 def urgent_statuses(folded: Sequence[DigestItem]) -> set[str]:
