@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC
 
 from canopsis.core.alarms.alarm import AlertMark, AlertOverflow, Step
-from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
 from canopsis.core.notifications.messages.digest_summary import DigestItem, summarize_alarm
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.rule import DEFAULT_RULE
@@ -58,6 +58,16 @@ def test_alerts_that_are_not_named_are_counted_in_a_message_and_in_a_digest():
     assert digest.content.list_title == "1 alarm with 10 alerts:"
     (line,) = json.loads(body_of(digest))["folded"]
     assert (line["alert_count"], line["alert_texts"][0]) == (10, "6 fails")
+
+
+def test_a_summary_of_past_problems_names_or_counts_their_alerts():
+    ended = tuple(f"queue {number} is full" for number in range(7))
+    message = page_for(critical_alert("disk"), past=PastProblem(2, 1200), ended_alerts=ended)
+    summary = summarize_alarm({**message.alert, "alerts": [], "state": 0}, message.happened, message.context)
+    digest = replace(message, folded=(DigestItem("n", "db", message.subject, message.happened, alarm=summary),))
+    assert digest.content.items == (
+        "Was CRITICAL for 20m: db (queue 0 is full, queue 1 is full, queue 2 is full and 4 more)",
+    )
 
 
 def test_an_alert_that_ended_before_its_page_is_named_as_ended():
