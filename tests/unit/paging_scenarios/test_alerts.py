@@ -1518,3 +1518,54 @@ def test_a_snooze_of_a_state_set_by_hand_does_not_cover_a_worse_return():
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )
+
+
+def test_resolving_one_alert_does_not_stop_a_page_by_hand_for_a_cancelled_one():
+    assert_guarantee_holds(
+        Report(
+            at("17:33:02.9"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("17:35:55.309"), "sw1-h0/app0", "cancel", on_cause=True),
+        Report(
+            at("17:36:58"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert4",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        PageByHand(at("17:42:20.15"), "sw1-h0/app0"),
+        Act(at("17:45:40.313"), "sw1-h0/app0", "resolve", key="alert4"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("contact:alice",),
+                states=(CRITICAL, UNKNOWN),
+                escalate=(Step(900, ("contact:alice", "contact:bob")),),
+                ack_timeout=1200,
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice",), 28800),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        per_minute=2,
+        ladders={
+            "alice": (
+                Channel("alice-sms", hours=(at("08:00:00"), at("18:00:00"))),
+                Channel("alice-call", after=180, states=(CRITICAL,)),
+            ),
+            "bob": (Channel("bob-sms", after=60), Channel("bob-call", after=240)),
+            "dave": (Channel("dave-phone"), Channel("dave-sms"), Channel("dave-call", after=1200)),
+            "boss": (
+                Channel("boss-sms", hours=(at("08:00:00"), at("18:00:00"))),
+                Channel("boss-call", after=180, states=(CRITICAL,)),
+            ),
+        },
+    )

@@ -52,7 +52,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         alerts: The alerts that began, changed or ended.
         checked_at: For a check, its time by the clock of its source. Otherwise 0.
         pending_until: If only a delay rule mutes the alarm, when that ends. Otherwise 0.
-        author: Who acted, if the change is an action.
+        author: Who acted, if the change is an action other than *Resolve*.
     """
 
     alarm_id: str
