@@ -355,6 +355,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         last_event: The time of the newest check.
         failed_at: When the state last left OK, or rose from a warning. 0 in alarms of earlier releases.
         last_ok: The time of the last OK check before the current failure, or 0 if that is not known.
+        arrived_late_at: When Canopsis learned of the current failure, if that was well after its own time. Otherwise 0.
         events_count: The number of checks as of the last change, without those lost or repeated in a crash.
         wake_at: When the next timer is due, such as the end of a snooze.
         mark_states: The state at which each mark and ``state_lock`` was set. A worse state ends them.
@@ -402,6 +403,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     last_event: float
     failed_at: float = 0.0
     last_ok: float = 0.0
+    arrived_late_at: float = 0.0
     events_count: int = 0
     resolved: float | None = None
     wake_at: float | None = None

@@ -76,7 +76,9 @@ def find_cause_edge(
     """
     for cause, by, detail in _candidates(node, best, host_is_reachable=host_is_reachable):
         max_head_start = within[detail] if by == "cause" else DEFAULT_WITHIN
-        is_in_time = node.began >= cause.began - max_head_start
+        # An alarm from a slow clock only looks older. If its cause was late too, both come from a backlog.
+        began = node.began if cause.arrived_late_at else max(node.began, node.arrived_late_at)
+        is_in_time = began >= cause.began - max_head_start
         already_linked = old is not None and old.to == cause.id
         if (is_in_time or already_linked) and can_follow(node, cause):
             return Edge(cause.id, by, detail)

@@ -23,7 +23,7 @@ DEVICE_CONNECTORS = ("snmp", "syslog", "mail")
 
 BASE_FIELDS = frozenset(
     {*NAMES, "state", "updated", "failed_at", "last_ok", "cancel", "maintenance", "tags", "parents", "needs", "placed"}
-    | {"business_service"}
+    | {"business_service", "arrived_late_at"}
 )
 """The alarm fields that grouping always reads. Grouping rules can require more."""
 
@@ -62,6 +62,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
         shares: The lookup keys by which it is grouped with similar alarms that begin at about the same time.
         failed_at: When its current or last failure began.
         last_ok: When its check last reported OK before that failure. 0 if unknown.
+        arrived_late_at: As in ``Alarm``.
         is_from_device: Its host has reported the problem itself, as in a trap.
         service: The business service whose state the alarm reports, if any.
         member_ids: The alarms of the hosts and services that this business service may follow.
@@ -81,6 +82,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
     shares: tuple[GroupingKey, ...] = ()
     failed_at: float = 0.0
     last_ok: float = 0.0
+    arrived_late_at: float = 0.0
     in_maintenance: bool = False
     is_from_device: bool = False
     service: ServiceReport | None = None
@@ -121,6 +123,7 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
         placed,
         failed_at=failed_at,
         last_ok=last_ok,
+        arrived_late_at=alarm.get("arrived_late_at", 0.0),
         in_maintenance=bool(alarm.get("maintenance")),
         is_from_device=alarm.get("connector") in DEVICE_CONNECTORS,
         service=service,

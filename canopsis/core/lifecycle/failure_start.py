@@ -11,10 +11,13 @@ from canopsis.core.lifecycle.circumstances import AlarmContext
 CONTINUES_WITHIN = 300.0
 """Seconds after a failing alarm was closed within which the next alarm of its entity is the same failure."""
 
-_FIELDS = frozenset({"failed_at", "last_ok"})
+MAX_TIMELY_LAG = 60.0
+"""A failure that is older on arrival comes from a backlog, or from a slow clock that is not recognised yet."""
+
+_FIELDS = frozenset({"failed_at", "last_ok", "arrived_late_at"})
 
 
-def with_failure_start(change: Change, before: Alarm | None, around: AlarmContext) -> Change:
+def with_failure_start(change: Change, before: Alarm | None, around: AlarmContext, *, now: float) -> Change:
     """Add to an alarm change when the failure began and when the check was last OK. ``before`` is the old alarm."""
     alarm, earlier = change.alarm, around.unrecovered
     # A business service repeats its OK until a member's failure has reached it. Only its recovery is evidence.
@@ -25,7 +28,8 @@ def with_failure_start(change: Change, before: Alarm | None, around: AlarmContex
         if not has_recovered and alarm.created <= earlier.resolved + CONTINUES_WITHIN:
             failed_at, last_ok = earlier.failed_at or earlier.updated, earlier.last_ok
 
-    if (failed_at, last_ok) == (alarm.failed_at, alarm.last_ok):
+    arrived_late_at = now if now - alarm.updated > MAX_TIMELY_LAG else 0.0
+    if (failed_at, last_ok, arrived_late_at) == (alarm.failed_at, alarm.last_ok, alarm.arrived_late_at):
         return change
-    alarm = structs.replace(alarm, failed_at=failed_at, last_ok=last_ok)
+    alarm = structs.replace(alarm, failed_at=failed_at, last_ok=last_ok, arrived_late_at=arrived_late_at)
     return Change(change.kind, alarm, change.steps, change.fields | _FIELDS)

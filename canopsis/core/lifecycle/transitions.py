@@ -75,7 +75,7 @@ def apply(
         # Alertmanager resends whole groups. Matching each alert against the rules again would take quadratic time.
         return _with_next_wake(change, rules)
     if change.alarm.state and (alarm is None or not alarm.state):
-        change = with_failure_start(change, alarm, around)
+        change = with_failure_start(change, alarm, around, now=now)
     change = _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
     if change is None:
         return None

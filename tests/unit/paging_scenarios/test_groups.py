@@ -579,3 +579,26 @@ def test_a_follower_that_was_paged_alone_is_not_paged_again_when_it_rejoins_its_
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
         resolve_delay=900,
     )
+
+
+def test_a_service_with_a_slow_clock_follows_its_host():
+    assert_guarantee_holds(
+        Report(at("12:05:00.8"), "sw1-h3", UNKNOWN),
+        Report(at("12:06:46.1"), "sw1-h3/app3", CRITICAL, sender="slow4", lag=600),
+        rules=(
+            Rule(
+                "rule1",
+                to=("alarm:team",),
+                states=(CRITICAL, UNKNOWN),
+                repeat=1800,
+                hours=(at("08:00:00"), at("18:00:00")),
+                ack_timeout=300,
+            ),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+        per_minute=2,
+    )

@@ -12,4 +12,5 @@ from tests.support.core_samples import NOW, alarm_after, apply, check
 def test_a_failure_continues_if_it_reopens_within_five_minutes_without_an_ok(opened, last_ok, began):
     closed = replace(alarm_after(check(2, 0, "e1")), resolved=NOW + 100)
     context = AlarmContext(unrecovered=closed, last_ok=NOW + last_ok)
-    assert with_failure_start(apply(check(2, opened, "e2"), None), None, context).alarm.failed_at == NOW + began
+    change = with_failure_start(apply(check(2, opened, "e2"), None), None, context, now=NOW + opened)
+    assert change.alarm.failed_at == NOW + began

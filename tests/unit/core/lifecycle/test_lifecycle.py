@@ -89,6 +89,7 @@ def test_the_first_check_that_is_not_ok_opens_an_alarm():
         updated=NOW,
         last_event=NOW,
         failed_at=NOW,
+        arrived_late_at=LATER,
         events_count=1,
         tags=["fan"],
         steps=steps,
