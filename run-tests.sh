@@ -13,7 +13,7 @@ export CANOPSIS_REUSE_DOWNLOADS=${CANOPSIS_REUSE_DOWNLOADS:-$CANOPSIS_TEST_CACHE
 
 usage() {
     cat <<'TEXT'
-./run-tests.sh                    quick: lint, types, logic, and the main paths through real servers and a browser
+./run-tests.sh                    quick: lint, logic, and the main paths through real servers and a browser
 ./run-tests.sh full               what every change must pass
 ./run-tests.sh rest               full, without the quick tests
 ./run-tests.sh all                full, plus the long tests of parts that seldom change
@@ -71,7 +71,7 @@ other_system_advice() {
 check_packages() {
     need git git
     need python3 python3-venv
-    ! wants types || need tsc node-typescript
+    ! wants_beyond_quick types || need tsc node-typescript
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
     ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
     ! { [[ $size == all ]] && wants servers; } || { need npm npm && need /usr/sbin/sshd openssh-server; }

@@ -21,9 +21,6 @@ from canopsis.store.mongo import write
 from tests.servers.business_services.shop import iso
 from tests.support.web import stored_alarm
 
-pytestmark = pytest.mark.quick
-
-
 PARIS = ZoneInfo("Europe/Paris")
 HOUR = 3600
 OK, WARNING, DOWN, UNKNOWN = map(Status, range(4))

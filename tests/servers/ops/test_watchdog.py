@@ -92,7 +92,6 @@ def hook():
         yield found
 
 
-@pytest.mark.quick
 def test_an_outage_is_reported_once_using_cached_recipients_even_across_restarts(site, tmp_path):
     site.start(tmp_path)
     site.run(10)

@@ -24,9 +24,6 @@ from tests.support.clocked import Clocked
 from tests.support.outbox import mark_sent
 from tests.support.web import DOCUMENT, key_of
 
-pytestmark = pytest.mark.quick
-
-
 FOREIGN_HOST = "vault9"
 FOREIGN = (FOREIGN_HOST, "foreign-")
 """The host outside the scope, and the prefix of every text that belongs to it."""

@@ -38,9 +38,6 @@ from canopsis.transport.settings import AmqpSettings
 from tests.servers.store.conftest import plans, values
 from tests.support.servers import eventually
 
-pytestmark = pytest.mark.quick
-
-
 NOW = 1_800_000_000.0
 ROOM = Lane("receiver", "room")
 HANDOVER = {"occasion": "handover"}

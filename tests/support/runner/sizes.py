@@ -7,12 +7,12 @@ QUICK, FULL, LONG = "quick", "full", "long"
 
 RUNS = {"quick": {QUICK}, "rest": {FULL}, "full": {QUICK, FULL}, "all": {QUICK, FULL, LONG}}
 
-QUICK_STAGES = ("lint", "types", "layers", "unit")
-"""Their tests are quick unless marked otherwise. The other stages start servers, so their tests are full."""
+QUICK_STAGES = ("lint", "layers", "unit")
+"""Their tests are quick unless marked otherwise. The other stages are slow to start, so their tests are full."""
 
 _LEFT_OUT = {
     "quick": (
-        "the slow lints and unit tests, most server and console tests, and a whole site: ./run-tests.sh rest",
+        "types, the slow lints and unit tests, most server and console tests, and a whole site: ./run-tests.sh rest",
         "the long tests: ./run-tests.sh all",
     ),
     "rest": ("the quick tests: ./run-tests.sh", "the long tests: ./run-tests.sh all"),

@@ -9,7 +9,6 @@ import msgspec
 import pytest
 from werkzeug.test import TestResponse
 
-from canopsis.api.app import RESOURCES
 from canopsis.api.http.body import text
 from canopsis.api.http.crud import Crud, merge_patch
 from canopsis.api.http.endpoints import ItemLookup, Resource
@@ -113,7 +112,7 @@ def api(notes):
 def api_for(notes: Notes, declared: Crud[Note, NoteQuery]) -> Api:
     resource = Resource("notes", service="notes")
     declared.declare(resource)
-    api = Api((*RESOURCES, resource), services=frozenset({"notes"}))
+    api = Api((resource,), services=frozenset({"notes"}))
     api.database.answers |= {
         listing: lambda _query: Page(len(notes.stored), list(notes.stored.values())),
         get: notes.stored.get,

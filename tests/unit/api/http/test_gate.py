@@ -80,6 +80,7 @@ def test_anonymous_request_returns_401(api, endpoint):
     assert answer.json["success"] is False
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize("endpoint", GUARDED, ids=name_of)
 def test_each_endpoint_enforces_its_declared_role(api, endpoint, role):

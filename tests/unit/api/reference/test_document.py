@@ -13,16 +13,15 @@ from canopsis.api.app import RESOURCES
 from canopsis.api.reference.openapi import document
 from canopsis.core.decoding.normalise import normalise
 from tests.support.checkout import ROOT
-from tests.unit.api.api_fakes import NOW, event, validator
+from tests.unit.api.api_fakes import NOW, Api, event, validator
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
 
 
-@pytest.fixture(name="served")
-def as_served(api):
+@pytest.fixture(scope="module")
+def served():
     """The document as a client gets it."""
-    found: dict[str, Any] = api.get("/api/v1/openapi.json", "reader").json
-    return found
+    return Api().get("/api/v1/openapi.json", "reader").json
 
 
 def test_document_lists_every_route(api, served):
