@@ -5,23 +5,20 @@ Each alarm links to at most one other (see ``links.py``, then ``bursts.py``). Th
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Generic, NamedTuple, TypeVar
 
-from canopsis.core.alarms.alarm import MEMBER_RULE, Cause, Followers
+from canopsis.core.alarms.alarm import MEMBER_RULE, Cause
 from canopsis.core.event_types.regroup import GroupMembership
 from canopsis.core.grouping import bursts, links
+from canopsis.core.grouping.follower_counts import FollowerCounts
 from canopsis.core.grouping.links import RECOVERY_GRACE, Edge
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, host_key
-from canopsis.core.status import WEIGHTS
 
 K = TypeVar("K")
 
 UNGROUPED = GroupMembership()
-
-MAX_AFFECTED_NAMES = 3
 
 _NO_NODE = AlarmNode(id="", component="", resource=None, state=0, began=0.0, active=False)
 """Stands for an alarm before it is added and after it is removed. It has no keys."""
@@ -79,6 +76,7 @@ class CauseGraph:
             _IdIndex[GroupingKey](),
         )
         self._children, self._members = _IdIndex[str](), _IdIndex[str]()
+        self._counts = FollowerCounts()
         self._named_by = _IdIndex[str]()
         """For each alarm, the alarms that name it by id as their cause."""
         self._edges: dict[str, Edge] = {}
@@ -308,13 +306,10 @@ class CauseGraph:
         for name in (affected_roots | names) & self.nodes.keys():
             old = self.standing.get(name, UNGROUPED)
             before.setdefault(name, old)
-            members = self._members[name]
-            self._set_membership(
-                name,
-                GroupMembership(followers=self._summarise_followers(name, members))
-                if members
-                else GroupMembership(old.cause),
-            )
+            if name in self._members:
+                self._set_membership(name, GroupMembership(followers=self._counts.summarise(self.nodes[name])))
+            elif old.followers is not None:
+                self._set_membership(name, GroupMembership(old.cause))
         return {
             name for name, old in before.items() if name in self.nodes and self.standing.get(name, UNGROUPED) != old
         }
@@ -350,33 +345,12 @@ class CauseGraph:
             roots[node.id] = root
         return root
 
-    def _summarise_followers(self, name: str, members: set[str]) -> Followers:
-        nodes = self._open_nodes(members)
-        states = [node.state for node in nodes if node.active]
-        hosts = {node.component for node in nodes if node.service is None} - {self.nodes[name].component}
-        affected = sorted(
-            (-WEIGHTS[node.state], node.name, node.service.id) for node in nodes if node.service and node.active
-        )
-        reasons = Counter(self._edges[each][1:] for each in members & self._children[name])
-        by, detail = max(sorted(reasons), key=reasons.__getitem__)
-        worst = max(states, key=WEIGHTS.__getitem__, default=0)
-        return Followers(
-            alarms=len(nodes),
-            hosts=len(hosts),
-            burning=len(states),
-            state=worst,
-            by=by,
-            detail=detail,
-            affected=tuple(label for _, label, _ in affected[:MAX_AFFECTED_NAMES]),
-            affected_count=len(affected),
-            affected_ids=tuple(service_id for _, _, service_id in affected[:MAX_AFFECTED_NAMES]),
-        )
-
     def _set_membership(self, name: str, standing: GroupMembership) -> None:
         old = self.standing.pop(name, UNGROUPED)
         if standing != UNGROUPED:
             self.standing[name] = standing
         self._members.move(name, _root_ids(old), _root_ids(standing))
+        self._counts.update(name, self.nodes.get(name), standing.cause)
 
     def _open_nodes(self, names: Iterable[str]) -> list[AlarmNode]:
         return [self.nodes[name] for name in names if name in self.nodes]
