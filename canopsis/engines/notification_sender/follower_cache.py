@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from math import inf
 
-from canopsis.core.notifications.paging.notice import Notice, Problem
+from canopsis.core.notifications.paging.notice import FollowersByCause, Notice, index_followers
 from canopsis.store.live_rules import StoreAccess
 from canopsis.store.notifications import notices
 
@@ -19,8 +19,7 @@ class FollowerCache:
     """Holds only what was read from the database, so a write that fails cannot make it wrong."""
 
     def __init__(self) -> None:
-        self._groups: dict[str, dict[str, Problem]] = {}
-        """The followers by the id of their cause's notice, and then by alarm id."""
+        self._groups: FollowersByCause = {}
         self._written: list[Notice] = []
         self._used_at = -inf
 
@@ -37,14 +36,13 @@ class FollowerCache:
     def invalidate(self, written: Iterable[Notice]) -> None:
         self._written += written
 
-    def find(self, notice_ids: Collection[str], database: StoreAccess) -> list[tuple[str, Problem]]:
-        """Return the same as ``notices.followers``. Raises StoreError."""
+    def find(self, notice_ids: Collection[str], database: StoreAccess) -> FollowersByCause:
+        """Return the followers of these notices. The caller may edit the result. Raises StoreError."""
         groups = {name: self._groups[name] for name in notice_ids if name in self._groups}
         if uncached := [name for name in notice_ids if name not in groups]:
-            for under, problem in database.ask(notices.followers, uncached):
-                groups.setdefault(under, {})[problem.alarm_id] = problem
+            groups |= index_followers(database.ask(notices.followers, uncached))
         self._groups |= {name: group for name, group in groups.items() if len(group) >= MIN_GROUP_SIZE}
-        return [(name, problem) for name, group in groups.items() for problem in group.values()]
+        return {name: group.copy() for name, group in groups.items()}
 
     def _refresh(self, database: StoreAccess) -> None:
         alarm_ids_by_rule: dict[str, set[str]] = {}

@@ -6,7 +6,7 @@ from collections.abc import Collection, Set
 from dataclasses import dataclass, field
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Problem
+from canopsis.core.notifications.paging.notice import DeliveryResult, FollowersByCause, Notice
 from canopsis.engines.notification_sender.follower_cache import FollowerCache
 from canopsis.store import alarms
 from canopsis.store.live_rules import StoreAccess
@@ -34,7 +34,7 @@ class StoredRecords:
     def notices(self, alarm_ids: Collection[str]) -> list[Notice]:
         return self.database.ask(notices.of_alarms, alarm_ids)
 
-    def followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
+    def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
         return self.follower_cache.find(notice_ids, self.database)
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> set[str]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from datetime import UTC, datetime
+from functools import lru_cache
 
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
@@ -110,8 +111,15 @@ def _find_followers(db: Store, condition: Document) -> list[tuple[str, Problem]]
 
 def _problem_of(document: Document) -> Problem:
     if "problem" in document:
-        return msgspec.convert(document["problem"], Problem)
+        problem = msgspec.convert(document["problem"], Problem)
+        return msgspec.structs.replace(problem, owners=_share_owners(problem.owners))
     return legacy_notices.convert_problem(document)
+
+
+@lru_cache(maxsize=4096)
+def _share_owners(owners: tuple[str, ...]) -> tuple[str, ...]:
+    """Return one object for all equal values. Sorting a large group by team then reads far less memory."""
+    return owners
 
 
 def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:

@@ -11,7 +11,13 @@ from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.paging.manual_pages import find_next_step
-from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
+from canopsis.core.notifications.paging.notice import (
+    DeliveryResult,
+    FollowersByCause,
+    Notice,
+    Phase,
+    index_followers,
+)
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.rounds import RoundResult, run_round
 from canopsis.core.notifications.paging.routing import is_relevant, route_change
@@ -51,8 +57,10 @@ class Database:
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         return [each.copy() for alarm_id in sorted(alarm_ids) for each in self.by_alarm.get(alarm_id, {}).values()]
 
-    def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
-        return [(each.under, each.problem) for each in self.open_notices.values() if each.under in notice_ids]
+    def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
+        return index_followers(
+            (notice.under, notice.problem) for notice in self.open_notices.values() if notice.under in notice_ids
+        )
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         notices = (each for of_alarm in self.by_alarm.values() for each in of_alarm.values())
@@ -188,7 +196,11 @@ class Pipeline:
             directory=self._directory,
             alarms=[alarm, *causes],
             notices=known,
-            followers=database.followers([each.id for each in known]),
+            followers=[
+                (under, problem)
+                for under, group in database.followers([notice.id for notice in known]).items()
+                for problem in group.values()
+            ],
         )
         foreseen = forecast(scenario, alarm, simulation.now) if waiting else []
         record = NotificationSummary(

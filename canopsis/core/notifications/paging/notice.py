@@ -68,7 +68,7 @@ class Progress(NamedTuple):
         return max(filter(None, candidates), key=lambda each: (each.step, -each.step_at), default=None)
 
 
-class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
     """A summary of an alarm that is due for notification, used to decide whom to page about it or about its group.
 
     Attributes:
@@ -103,6 +103,17 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     news_at: float = 0.0
     other_teams: tuple[Problem, ...] = ()
     owed_until: float = 0.0
+
+
+FollowersByCause = dict[str, dict[str, Problem]]
+"""The problems of followers, by the id of their cause's notice and then by alarm id."""
+
+
+def index_followers(followers: Iterable[tuple[str, Problem]]) -> FollowersByCause:
+    groups: FollowersByCause = {}
+    for under, problem in followers:
+        groups.setdefault(under, {})[problem.alarm_id] = problem
+    return groups
 
 
 class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):

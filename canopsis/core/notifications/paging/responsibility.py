@@ -93,14 +93,12 @@ class Escalations:
         for problem in followers:
             team = team_by_owners[problem.owners]
             was_in_group_then = muted_at is not None and problem.changed_at <= muted_at
-            if not was_in_group_then:
-                team.follower_muted_at = max(team.follower_muted_at, problem.muted_at)
-            if problem.muting is Muting.BY_ITSELF:
-                continue
-            if problem.muting is Muting.WITH_CAUSE or was_in_group_then:
-                team.acknowledged.append(problem)
-            else:
+            if problem.muted_at > team.follower_muted_at and not was_in_group_then:
+                team.follower_muted_at = problem.muted_at
+            if not problem.muting and not was_in_group_then:
                 team.active.append(problem)
+            elif problem.muting is not Muting.BY_ITSELF:
+                team.acknowledged.append(problem)
 
         is_in_break = not self._notice.is_failing and self._now < ends_at(self._notice)
         if is_in_break and muted_at is None and (shared := teams.get(self._evaluation.relevant_owners(own.owners))):

@@ -18,9 +18,9 @@ from canopsis.core.notifications.paging.fallback import find_unnotified, page_fa
 from canopsis.core.notifications.paging.notice import (
     RECOVERY_TIME,
     DeliveryResult,
+    FollowersByCause,
     Notice,
     Phase,
-    Problem,
     alarm_id_of,
     new_notice,
     notice_id,
@@ -55,11 +55,8 @@ class Records(Protocol):
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         """Return the stored notification state (who was notified, what is due) of these alarms, for each rule."""
 
-    def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
-        """Return the alarms grouped under some root-cause alarms, as pairs of a given id and an alarm summary.
-
-        Each id in ``notice_ids`` identifies one root-cause alarm and one notification rule.
-        """
+    def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
+        """Return the followers of the causes that have these notices."""
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         """Return the ids of these entities' resolved alarms that were still failing at ``since`` or later."""
@@ -166,8 +163,7 @@ class _Round:
         """The notices of this round, by alarm id and then by rule id."""
         self._stored: dict[str, Notice] = {}
         """Copies of the notices as they were read, by id."""
-        self._followers: dict[str, dict[str, Problem]] = {}
-        """The problems of grouped alarms, by the id of the cause's notice and then by alarm id."""
+        self._followers: FollowersByCause = {}
         self._messages: dict[str, list[OutgoingMessage]] = {}
         """The messages of this round, by alarm id."""
         self._resolved: dict[str, list[Alarm]] = {}
@@ -290,8 +286,7 @@ class _Round:
 
     def _load_followers(self) -> None:
         # Query for all notices, because a cause's count of followers is updated slightly later and may be stale.
-        for under, problem in self._records.followers(self._stored.keys()) if self._stored else ():
-            self._followers.setdefault(under, {})[problem.alarm_id] = problem
+        self._followers = self._records.followers(self._stored.keys()) if self._stored else {}
 
     def _apply_delivery_results(self) -> None:
         # Include failed messages, because an operator can retry them.

@@ -115,6 +115,9 @@ class Waits:
 
     def _schedule_hold(self) -> Verdict | None:
         """Hold pages outside the rule's hours. An escalation that has begun first takes its remaining steps."""
+        off_hours = holds.check_schedule(self._rule, self._now)
+        if off_hours is None:
+            return None
         notice, steps = self._notice, self._rule.act.steps
         last_step = len(steps) - 1
         if not notice.runs and self._now < max(
@@ -133,8 +136,7 @@ class Waits:
                 return None
             if self._evaluation.awaits_shift(run) and self._has_shift_begun(run):
                 return None
-        off_hours = holds.check_schedule(self._rule, self._now)
-        return None if off_hours is None or self._has_news_from_hours() else off_hours
+        return None if self._has_news_from_hours() else off_hours
 
     def _has_shift_begun(self, run: EscalationRun) -> bool:
         addresses = [address for step in self._rule.act.steps for address in step.to]

@@ -11,7 +11,14 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.notifications.happenings import REPEATED
 from canopsis.core.notifications.paging.changes import AlarmChange
-from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
+from canopsis.core.notifications.paging.notice import (
+    DeliveryResult,
+    FollowersByCause,
+    Notice,
+    Phase,
+    Problem,
+    index_followers,
+)
 from canopsis.core.notifications.paging.rounds import RoundResult, run_round
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule
@@ -55,11 +62,11 @@ class _ForecastRecords:
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         return [notice.copy() for notice in self.stored.values() if notice.alarm_id in alarm_ids]
 
-    def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
+    def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
         simulated = {notice.alarm_id for notice in self.stored.values()}
         others = [(under, problem) for under, problem in self.scenario.followers if problem.alarm_id not in simulated]
         own = [(notice.under, notice.problem) for notice in self.stored.values() if notice.problem is not None]
-        return [(under, problem) for under, problem in (*others, *own) if under in notice_ids]
+        return index_followers((under, problem) for under, problem in (*others, *own) if under in notice_ids)
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:  # noqa: ARG002
         return ()

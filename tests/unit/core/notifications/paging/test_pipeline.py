@@ -31,7 +31,14 @@ from canopsis.core.notifications.notification_settings import NotificationSettin
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.paging.holds import explain_silence
 from canopsis.core.notifications.paging.legacy_notices import convert_notice, is_legacy
-from canopsis.core.notifications.paging.notice import MAX_LOG_ENTRIES, DeliveryResult, Notice, Phase, new_notice
+from canopsis.core.notifications.paging.notice import (
+    MAX_LOG_ENTRIES,
+    DeliveryResult,
+    Notice,
+    Phase,
+    index_followers,
+    new_notice,
+)
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.rounds import run_round
 from canopsis.core.notifications.paging.routing import is_relevant, route_change
@@ -91,7 +98,9 @@ class MemoryRecords:
         return [notice for notice in self.all_notices() if notice.alarm_id in alarm_ids]
 
     def followers(self, notice_ids):
-        return [(notice.under, notice.problem) for notice in self.all_notices() if notice.under in notice_ids]
+        return index_followers(
+            (notice.under, notice.problem) for notice in self.all_notices() if notice.under in notice_ids
+        )
 
     def recently_resolved(self, entity_ids, since):
         notices = self.all_notices()
