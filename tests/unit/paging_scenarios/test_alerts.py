@@ -1569,3 +1569,32 @@ def test_resolving_one_alert_does_not_stop_a_page_by_hand_for_a_cancelled_one():
             ),
         },
     )
+
+
+def test_an_alert_that_was_paged_as_a_warning_is_paged_when_it_is_critical_again():
+    assert_guarantee_holds(
+        Report(
+            at("13:43:11.3"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(at("13:44:40.4"), "sw2-h0/app0", CRITICAL),
+        Report(at("13:46:14.3"), "sw2-h0/app0", OK),
+        Report(at("13:46:22.5"), "sw2-h0/app0", WARNING),
+        Act(at("13:54:58.411"), "sw2-h0/app0", "changestate", state=CRITICAL),
+        rules=(
+            Rule(
+                "rule1",
+                to=("alarm:team",),
+                after=300,
+                repeat=1800,
+                hours=(at("08:00:00"), at("18:00:00")),
+                ack_timeout=1200,
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
+    )
