@@ -20,7 +20,7 @@ from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.backlog import BacklogEstimate, size_of
 from canopsis.runtime.messages.batcher import Batcher
 from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal_insert
-from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, Intake, ReceivedBatch
+from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, READ_BYTES, STORM_READ_BYTES, Intake, ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import BatchPacer
 from canopsis.runtime.messages.poison_messages import (
@@ -400,13 +400,15 @@ class _Session:
             if runner.running() or has_changed:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
+            enough_bytes = READ_BYTES if runner.overlaps_writes else 0
             if find_urgent := runner.urgency_filter():
                 self._pass_storm(find_urgent)
                 # Use a smaller batch, because an urgent event that arrives meanwhile must wait for it.
-                limit = runner.intake.pace.messages()
+                enough_bytes = STORM_READ_BYTES
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
             runner.polled_at = time.monotonic()
-            deliveries = self._consumer.gather(limit, wait)
+            deliveries = self._consumer.gather(limit, wait, enough_bytes=enough_bytes)
+            is_full = len(deliveries) == limit or bool(self._consumer.buffered)
             self._restore()
             begun = time.monotonic()
             self._bytes_in_progress = size_of(deliveries)
@@ -414,11 +416,11 @@ class _Session:
                 runner.reset_lag()
             self._report_backlog()
             self._batch(deliveries)
-            self._send_due(is_full=len(deliveries) == limit)
+            self._send_due(is_full=is_full)
             runner.backlog.learn(self._bytes_in_progress, time.monotonic() - begun)
             if deliveries:
                 pause = pacing.seconds()
-                if len(deliveries) < limit:
+                if not is_full:
                     runner.rest(begun + pause - time.monotonic())
         self._flush_and_ack()
         self._consumer.close()

@@ -8,10 +8,12 @@ and the broker redelivers every unacknowledged message. Engines recognise repeat
 from __future__ import annotations
 
 import time
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import accumulate, islice
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import Channel, Connection
@@ -83,9 +85,10 @@ class Consumer:
             self.remove(subscription.queue)
             self.add(subscription.queue, subscription.prefetch)
 
-    def gather(self, max_messages: int = 500, max_wait: float = 0.5) -> list[Delivery]:
+    def gather(self, max_messages: int = 500, max_wait: float = 0.5, *, enough_bytes: int = 0) -> list[Delivery]:
         """Return up to ``max_messages`` received messages, in order within each queue.
 
+        With ``enough_bytes``, it stops after the message that reaches this total size.
         Waits up to ``max_wait`` seconds for the first message only. Raises TransportError if the connection, a channel
         or a subscription is lost; the broker then redelivers the unacknowledged messages.
         """
@@ -98,6 +101,9 @@ class Consumer:
             if not received and (self._ready or left == 0.0):
                 break
         count = min(max_messages, len(self._ready))
+        if enough_bytes:
+            sizes = list(accumulate(len(delivery.body) for delivery in islice(self._ready, count)))
+            count = min(count, bisect_left(sizes, enough_bytes) + 1)
         return [self._ready.popleft() for _ in range(count)]
 
     def receive(self) -> None:

@@ -23,6 +23,9 @@ BATCH_MESSAGES = 500
 OVERLAPPING_BATCHES = 3
 """With a backlog, this many batches are read at once, so that one can be processed while another is written."""
 
+READ_BYTES, STORM_READ_BYTES = 3 << 20, 400 << 10
+"""How much a worker reads at once. A number of messages is no limit when large ones suddenly follow small ones."""
+
 MIN_BATCH_SECONDS = 0.08
 """The minimum processing time of each part of a split backlog. Smaller parts would mostly pay for transactions."""
 

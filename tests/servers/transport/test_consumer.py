@@ -63,6 +63,16 @@ def test_a_batch_never_exceeds_the_requested_size(link, queue):
     assert max(sizes) == 7
 
 
+@pytest.mark.parametrize(("enough_bytes", "expected"), [(1, 1), (200, 2), (201, 3), (9000, 5)])
+def test_a_batch_ends_with_the_message_that_reaches_its_size_in_bytes(link, queue, enough_bytes, expected):
+    fill(link(), queue, [b"x" * 100] * 5)
+    consumer = Consumer(link())
+    consumer.add(queue)
+    eventually(lambda: consumer.receive() or len(consumer.buffered) == 5)
+    assert len(consumer.gather(10, enough_bytes=enough_bytes)) == expected
+    assert len(consumer.buffered) == 5 - expected
+
+
 def test_gather_returns_an_empty_batch_after_its_timeout(link, queue):
     consumer = Consumer(link())
     consumer.add(queue)
