@@ -25,7 +25,7 @@ from canopsis.transport.settings import AmqpSettings
 def resources_of_service(service: str) -> list[Resource]:
     """Return the API resources defined in the module of a web service."""
     module = import_module(MODULES[service])
-    return [each for each in vars(module).values() if isinstance(each, Resource)]
+    return [member for member in vars(module).values() if isinstance(member, Resource)]
 
 
 RESOURCES = (

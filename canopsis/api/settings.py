@@ -61,4 +61,4 @@ class WebSettings:
 
     def login(self, kind: type[L]) -> L:
         """Return the settings of an enabled login method."""
-        return next(each for each in self.logins if isinstance(each, kind))
+        return next(login for login in self.logins if isinstance(login, kind))

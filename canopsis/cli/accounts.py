@@ -53,7 +53,7 @@ class Accounts:
         """Return a user by name. Raises StoreError, or InputError with the list of users if the name is unknown."""
         user = users.get(self.db, name)
         if user is None:
-            available = ", ".join(each.name for each in users.listing(self.db)) or "(no users yet)"
+            available = ", ".join(user.name for user in users.listing(self.db)) or "(no users yet)"
             problem = "there is no user {value}"
             raise InputError("NAME", name, available, problem=problem, advice=f"Choose an existing one: {available}")
         return user

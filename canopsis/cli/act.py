@@ -49,7 +49,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis act``. The exit code is 0 if every selected alarm was changed."""
     args = _parse(argv)
     api = site_api()
-    args.ids = [id_of(api, each) for each in args.ids]
+    args.ids = [id_of(api, alarm_id) for alarm_id in args.ids]
     if args.action == _LEAD:
         return _lead(api, args)
     body = {"action": args.action, "parameters": _parameters(args), **_selection(args)}

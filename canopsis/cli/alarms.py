@@ -148,7 +148,10 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     )
     parse.add_argument("--json", action="store_true", help="print JSON; with --watch one line per refresh")
     # argparse reads "-state:ok" as an option unless it has a leading space.
-    given = [f" {each}" if _EXCLUDED.match(each) else each for each in (sys.argv[1:] if argv is None else argv)]
+    given = [
+        f" {argument}" if _EXCLUDED.match(argument) else argument
+        for argument in (sys.argv[1:] if argv is None else argv)
+    ]
     args = parse.parse_args(given)
     args.words, args.sort = [word.strip() for word in args.words], args.sort and args.sort.strip()
     if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
@@ -161,7 +164,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 def _columns(text: str) -> list[str]:
     """Parse and validate the value of ``--columns``. Raises InputError."""
-    names = [each.strip() for each in text.split(",")]
+    names = [part.strip() for part in text.split(",")]
     for name in names:
         if name not in (*DEFAULT_COLUMNS, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
             raise InputError.unknown("--columns", name, _COLUMNS)
@@ -335,15 +338,15 @@ def _pause(seconds: float) -> None:
 
 def _render_list(found: Mapping[str, Any], args: argparse.Namespace, names: DisplayNames) -> str:
     if args.group_by:
-        groups = [each | {"value": names.replace_id(args.group_by, each["value"])} for each in found["data"]]
+        groups = [row | {"value": names.replace_id(args.group_by, row["value"])} for row in found["data"]]
         return render_groups({**found, "data": groups}, args.group_by)
-    alarms = [names.replace_ids(each) for each in found["data"]]
+    alarms = [names.replace_ids(row) for row in found["data"]]
     return render({**found, "data": alarms}, time.time(), _width(), args.columns)
 
 
 def _fold_hint(api: Api, query: Mapping[str, object], found: Mapping[str, Any]) -> str:
     """Return a footer hint such as ``, 3 causes (see --fold)`` if the list has grouped alarms. Raises SiteError."""
-    if "alarms" in found or not any(each.get("cause") for each in found["data"]):
+    if "alarms" in found or not any(row.get("cause") for row in found["data"]):
         return ""
     lines = _listing(api, {**query, "fold": "true", "limit": 0})
     return f", {counted(lines['total'], 'cause')} (see --fold)" if lines["total"] < lines["alarms"] else ""

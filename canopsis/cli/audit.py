@@ -75,7 +75,7 @@ def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> Non
 
 def _row(entry: Mapping[str, Any]) -> tuple[str, ...]:
     shown = (entry[name] for name in ("address", "right", "status", "path", "reason"))
-    return str(entry["at"])[:19], entry["user"] or "-", *(str(each or "-") for each in shown)
+    return str(entry["at"])[:19], entry["user"] or "-", *(str(entry or "-") for entry in shown)
 
 
 def _export(entries: Iterator[Mapping[str, Any]], _args: argparse.Namespace) -> None:

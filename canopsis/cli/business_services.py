@@ -108,10 +108,10 @@ def _status(api: Api, args: argparse.Namespace) -> int:
         show_json(found)
         return DONE
     rows = [
-        (each["id"], _state(health), text_of(max(0, time.time() - each["since"])), health["output"])
-        if (health := each["health"])
-        else (each["id"], "not evaluated yet", "", "")
-        for each in found
+        (service["id"], _state(health), text_of(max(0, time.time() - service["since"])), health["output"])
+        if (health := service["health"])
+        else (service["id"], "not evaluated yet", "", "")
+        for service in found
     ]
     print_line(table(("ID", "STATE", "FOR", "WHY"), rows))
     return DONE
@@ -132,7 +132,7 @@ def _tree(api: Api, args: argparse.Namespace) -> int:
     def expand(service_id: str, ancestors: tuple[str, ...]) -> Found:
         nonlocal repeat_budget
         level, path = fetch_level(service_id), (*ancestors, service_id)
-        members = [dict(each) for each in level["members"]]
+        members = [dict(member) for member in level["members"]]
         if service_id in expanded:
             repeat_budget -= len(members) * len(path)
         expanded.add(service_id)
@@ -165,7 +165,7 @@ def _member_lines(level: Found, indent: str) -> Iterator[str]:
         if "tree" in member:
             yield from _member_lines(member["tree"], f"{indent}  ")
     if unlisted := level["total"] - len(level["members"]):
-        failing = level["failing"] - sum(bool(each["state"]) for each in level["members"])
+        failing = level["failing"] - sum(bool(member["state"]) for member in level["members"])
         counted = f"and {unlisted} more" if level["members"] else f"{unlisted} members"
         yield f"{indent}{counted}, {failing or 'none'} of them failing"
 
@@ -186,7 +186,7 @@ def _what_if(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
     elif found:
-        rows = [(each["business_service"], _state(each["before"]), _state(each["after"])) for each in found]
+        rows = [(service["business_service"], _state(service["before"]), _state(service["after"])) for service in found]
         print_line(table(("ID", "NOW", f"WITHOUT {args.host}"), rows))
     else:
         print_line(f"no business service depends on {args.host}")
@@ -213,7 +213,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         write_export(yaml_of(found["items"]).encode())
         return NOT_DONE if skipped else DONE
 
-    items = [Located(item_of(each, "import"), "import") for each in found["items"]]
+    items = [Located(item_of(item, "import"), "import") for item in found["items"]]
     verb, options = ("plan", {}) if args.dry_run else ("apply", {"partial": True})
     plan = config_client.send(config_client.connect(Prefix.find()), verb, items, options)
     if args.json:

@@ -110,7 +110,7 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
     for flag, given in (("--prune-windows", args.prune_windows), ("--ended", args.ended)):
         if given and not args.prune:
             raise InputError(flag, given, "", f"{flag} needs --prune. Add --prune, or remove {flag}.")
-    found = [each for each in items_in(args.files) if not args.kind or each.item.kind in args.kind]
+    found = [loaded for loaded in items_in(args.files) if not args.kind or loaded.item.kind in args.kind]
     if not found and not (args.kind and args.prune):
         allowed = f"files with at least one item ({', '.join(SUFFIXES)})"
         raise InputError("FILE", " ".join(args.files), allowed, problem="no items were found in {value}")

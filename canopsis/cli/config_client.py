@@ -39,7 +39,7 @@ def send(api: Api, verb: str, items: Sequence[Located], options: Mapping[str, ob
     If any item is rejected, nothing is applied and the plan lists the rejected items.
     """
     given = {name: value for name, value in options.items() if value}
-    body = msgspec.json.encode({"items": [each.item.document for each in items]} | given)
+    body = msgspec.json.encode({"items": [loaded.item.document for loaded in items]} | given)
     response = api.call("POST", f"{_PATH}/{verb}", body)
     if response.good:
         return msgspec.convert(response.json()["data"][0], Plan)
@@ -51,8 +51,11 @@ def send(api: Api, verb: str, items: Sequence[Located], options: Mapping[str, ob
 
 def refusals(plan: Plan, items: Sequence[Located]) -> list[str]:
     """Return an error line for each rejected configuration item, naming the files that define it."""
-    files: dict[tuple[str, str], dict[str, None]] = {(each.kind, each.id): {} for each in plan.refused}
+    files: dict[tuple[str, str], dict[str, None]] = {(rejection.kind, rejection.id): {} for rejection in plan.refused}
     for item, file in items:
         files.get((item.kind, item.id), {})[file] = None
     places = {key: f"{', '.join(names)}: " if names else "" for key, names in files.items()}
-    return [f"{places[each.kind, each.id]}{each.kind} {each.id}: {each.reason}" for each in plan.refused]
+    return [
+        f"{places[rejection.kind, rejection.id]}{rejection.kind} {rejection.id}: {rejection.reason}"
+        for rejection in plan.refused
+    ]

@@ -34,7 +34,7 @@ class DisplayNames:
         if not value or not sys.stdout.isatty():
             return value
         if field in _NESTED_FIELDS:
-            return [self.replace_ids(each) for each in value] if isinstance(value, list) else self.replace_ids(value)
+            return [self.replace_ids(item) for item in value] if isinstance(value, list) else self.replace_ids(value)
         if field == "assignee" and isinstance(value, dict):
             return value | {"name": self.replace_id(field, value["name"])}
         if field == "assignee":
@@ -45,7 +45,7 @@ class DisplayNames:
 
     @cached_property
     def _teams(self) -> dict[str, str]:
-        return {each["id"]: each["name"] for each in self._read_named("teams")}
+        return {team["id"]: team["name"] for team in self._read_named("teams")}
 
     @cached_property
     def _people(self) -> dict[str, str]:

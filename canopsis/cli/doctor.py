@@ -77,7 +77,7 @@ def _is_duplicate(problem: Problem, first: Sequence[Problem]) -> bool:
 def render(found: Mapping[str, Any]) -> str:
     if not found["findings"]:
         return "all is well"
-    parts = ("\n".join(_lines(number, each)) for number, each in enumerate(found["findings"], 1))
+    parts = ("\n".join(_lines(number, finding)) for number, finding in enumerate(found["findings"], 1))
     return "\n\n".join((status.STATE_HEADINGS[found["state"]], *parts))
 
 

@@ -97,10 +97,10 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     verb("comment", _comment, "comment on an entity", 1).add_argument("message", metavar="MESSAGE")
     importing = _with_import_options(verb("import", _import, "import CSV or JSON, or parents from Nagios or Icinga"))
     export = _with_export_options(verb("export", _export, "write a file that import reads"))
-    for each in (listing, export):
-        each.add_argument("words", nargs="*", metavar="WORD", help="words to search for, or NAME:VALUE")
-    for each in (listing, show, importing):
-        each.add_argument("--json", action="store_true", help="print JSON")
+    for subparser in (listing, export):
+        subparser.add_argument("words", nargs="*", metavar="WORD", help="words to search for, or NAME:VALUE")
+    for subparser in (listing, show, importing):
+        subparser.add_argument("--json", action="store_true", help="print JSON")
     return parse.parse_args(argv)
 
 
@@ -157,7 +157,7 @@ def _row(entity: Found) -> tuple[str, ...]:
     for name, value in _facts(entity["_id"], entity).items():
         facts[name] = value + facts.get(name, []) if name in ("tags", "parents") else value
     infos = " ".join(
-        f"{name.removeprefix(INFO)}={_text(each)}" for name, each in facts.items() if name.startswith(INFO)
+        f"{name.removeprefix(INFO)}={_text(value)}" for name, value in facts.items() if name.startswith(INFO)
     )
     status = "disabled" if "enabled" in facts else "silent" if entity.get("silent_since") else ""
     named = (_text(facts.get(name, "")) for name in ("team", "owner", "parents", "tags"))
@@ -186,13 +186,13 @@ def _show(api: Api, args: argparse.Namespace) -> int:
         show_json(entity | {"comments": comments})
         return DONE
     pinned = entity.get("pinned", ())
-    rows = [(name, _text(each), "pinned" * (name in pinned)) for name, each in _facts(entity_id, entity).items()]
-    rows += [(name, _text(each), "from its host") for name, each in _facts("", entity.get("inherited", {})).items()]
+    rows = [(name, _text(value), "pinned" * (name in pinned)) for name, value in _facts(entity_id, entity).items()]
+    rows += [(name, _text(value), "from its host") for name, value in _facts("", entity.get("inherited", {})).items()]
     rows += [(name, _text(entity[name]), "") for name in ("connectors", "origins") if entity.get(name)]
     rows += [(name, _time(entity[name]), "") for name in ("created", "heard", "silent_since") if entity.get(name)]
     print_line(table((entity_id, "", ""), rows))
-    for each in map(DisplayNames(api).replace_ids, comments):
-        print_line(f"\n{_time(each['t'])} {each['author']}: {_text(each['message'])}")
+    for comment in map(DisplayNames(api).replace_ids, comments):
+        print_line(f"\n{_time(comment['t'])} {comment['author']}: {_text(comment['message'])}")
     return DONE
 
 

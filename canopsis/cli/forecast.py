@@ -31,6 +31,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         show_json(msgspec.to_builtins(found))
     else:
         print_line(
-            table(("HOST", "STATE", "FORECAST"), ((each.host or "(all)", each.state, each.what) for each in found))
+            table(
+                ("HOST", "STATE", "FORECAST"),
+                ((forecast.host or "(all)", forecast.state, forecast.what) for forecast in found),
+            )
         )
     return DONE

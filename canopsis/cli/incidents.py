@@ -119,7 +119,10 @@ def _format_time(moment: float) -> str:
 
 def _print_incidents(incidents: Sequence[Mapping[str, Any]]) -> None:
     columns = ("severity", "phase", "lead", "communicator", "title")
-    rows = [(each["_id"], _format_time(each["began"]), *(each[name] for name in columns)) for each in incidents]
+    rows = [
+        (incident["_id"], _format_time(incident["began"]), *(incident[name] for name in columns))
+        for incident in incidents
+    ]
     print_line(table(("ID", "BEGAN", *map(str.upper, columns)), rows))
     for incident in incidents:
         _warn_about_pages(incident)
@@ -150,7 +153,9 @@ def _show(api: Api, args: argparse.Namespace) -> None:
         show_json(incident | {"timeline": timeline})
         return
     _print_incidents([incident])
-    rows = [(_format_time(each["t"]), each["label"], each["who"], " ".join(each["text"].split())) for each in timeline]
+    rows = [
+        (_format_time(entry["t"]), entry["label"], entry["who"], " ".join(entry["text"].split())) for entry in timeline
+    ]
     print_line("")
     print_line(table(("TIME", "WHAT", "WHO", "DETAILS"), rows))
 

@@ -54,7 +54,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     now = datetime.now(UTC).replace(second=0, microsecond=0)
     conversion = import_account(service, url=url, token=token, now=now, report=print_progress)
     write_export(file_text(conversion).encode())
-    counts = Counter(each["kind"] for each in conversion.items)
+    counts = Counter(item["kind"] for item in conversion.items)
     print_progress(", ".join(f"{kind}: {count}" for kind, count in counts.items()) or "The account is empty.")
     print_progress(
         f"Read the {len(conversion.notes)} notes at the top of the file, then run canopsis config plan FILE."

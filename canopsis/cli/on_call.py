@@ -189,7 +189,7 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
 
 
 def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
-    start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
+    start, stop = (datetime.fromtimestamp(moment or 0, zone).isoformat() for moment in _period(args, zone))
     body = {"contact": args.contact, "start": start, "stop": stop, "place": args.place}
     added = _request(api, "POST", _path(args, "overrides"), body)["data"]
     _print_warnings(added)
@@ -202,7 +202,7 @@ def _print_warnings(items: Sequence[Found]) -> None:
 
 
 def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
-    start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
+    start, stop = (datetime.fromtimestamp(moment or 0, zone).isoformat() for moment in _period(args, zone))
     body = {name: getattr(args, name) for name in ("contact", "replacement", "dry_run")}
     found = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
     _print_warnings(found)
@@ -261,7 +261,7 @@ def _check_readiness(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int
     if args.json:
         show_json(found)
     else:
-        lines = [each.as_problem().text() for each in msgspec.convert(found, list[readiness.ReadinessFinding])]
+        lines = [finding.as_problem().text() for finding in msgspec.convert(found, list[readiness.ReadinessFinding])]
         print_line("\n".join(lines) or f"no problem found for the next {readiness.DAYS} days")
     return NOT_DONE if found else DONE
 
@@ -301,7 +301,7 @@ def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
 
 
 def _alias(text: str) -> tuple[str, str]:
-    name, _, contact = (each.strip() for each in text.rpartition("="))
+    name, _, contact = (part.strip() for part in text.rpartition("="))
     if not name or not contact:
         raise InputError("--name", text, "NAME=CONTACT, such as 'Al=alice'")
     return name, contact
@@ -343,7 +343,10 @@ def _show(
         show_json(found)
     else:
         # Names and titles are untrusted, so remove terminal control characters.
-        plain = [["".join(each if each.isprintable() else " " for each in str(cell)) for cell in row] for row in rows]
+        plain = [
+            ["".join(character if character.isprintable() else " " for character in str(cell)) for cell in row]
+            for row in rows
+        ]
         print_line(table(header, plain) if rows else empty)
     return DONE
 

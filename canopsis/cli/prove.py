@@ -169,7 +169,7 @@ def _number(value: object) -> float:
 def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     kinds = [kind.strip() for kind in args.strikes.split(",") if kind.strip()]
     found = outages.program_strikes(kinds, Supervisor(prefix.socket)) if kinds else []
-    found += [outages.Command(*each) for each in args.command_strike]
+    found += [outages.Command(*command) for command in args.command_strike]
     if not found:
         allowed = f"{ALL_STRIKES}, or a --command-strike: the proof needs at least one fault"
         problem = "{value} selects no fault to inject"
@@ -218,9 +218,9 @@ def prove(proof: Proof, options: Options, as_json: bool) -> int:
     rounds: list[Round] = []
     show(report.HEADER)
     try:
-        for each in proof.rounds():
-            rounds.append(each)
-            show(report.row(each))
+        for result in proof.rounds():
+            rounds.append(result)
+            show(report.row(result))
         again = proof.again()
     except CanopsisError as error:
         print_error(f"the proof was aborted: {error}")
@@ -231,7 +231,7 @@ def prove(proof: Proof, options: Options, as_json: bool) -> int:
             print_error(f"after the proof: {text}")
         if not left:
             print_progress("the site is healthy")
-    wrong = [*(text for each in rounds for text in each.differences.texts), *again.texts, *left]
+    wrong = [*(text for result in rounds for text in result.differences.texts), *again.texts, *left]
     show(report.total(rounds, again))
     show(report.verdict(rounds, wrong))
     if as_json:

@@ -144,16 +144,16 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     elif not found:
         print_line(f"no {KINDS[args.kind].noun or args.kind}")
     else:
-        rows = [_row(KINDS[args.kind], each) for each in found]
+        rows = [_row(KINDS[args.kind], rule) for rule in found]
         lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
         print_line("\n".join(truncate(line, _WIDTH) for line in lines))
-        for each in found:
-            if "unusable" in each:
-                print_line(f"{each['id']} cannot be used: {each['unusable']}")
-            if "ambiguous" in each:
-                print_line(f"{each['id']} stays in force, but check {each['ambiguous']}")
-            for warning in each.get("warnings", ()):
-                print_line(f"{each['id']} stays in force, but check {warning}")
+        for rule in found:
+            if "unusable" in rule:
+                print_line(f"{rule['id']} cannot be used: {rule['unusable']}")
+            if "ambiguous" in rule:
+                print_line(f"{rule['id']} stays in force, but check {rule['ambiguous']}")
+            for warning in rule.get("warnings", ()):
+                print_line(f"{rule['id']} stays in force, but check {warning}")
     return DONE
 
 
@@ -170,7 +170,7 @@ def _row(kind: ConfigKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
 
 def _cell(value: object) -> str:
     """Format a value for a table cell. Lists of strings are joined; other lists and dicts show their length."""
-    if isinstance(value, list) and all(isinstance(each, str) for each in value):
+    if isinstance(value, list) and all(isinstance(item, str) for item in value):
         return ",".join(value)
     if isinstance(value, bool):
         return "yes" if value else "no"
@@ -200,9 +200,9 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
     wanted = {(secret.item.kind, secret.item.id): secret for secret in with_secrets(items_in(args.files, args.kind))}
     order = kind_names()
     results: dict[str, tuple[bool, str]] = {}
-    ordered = sorted(wanted.values(), key=lambda each: order.index(each.item.kind))
-    for part in chunks_by_size(ordered, lambda each: len(_json(each.item.fields)), max_size=_PART_BYTES):
-        results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
+    ordered = sorted(wanted.values(), key=lambda loaded: order.index(loaded.item.kind))
+    for part in chunks_by_size(ordered, lambda loaded: len(_json(loaded.item.fields)), max_size=_PART_BYTES):
+        results |= {f"{loaded.item.kind} {loaded.item.id}": (True, "unchanged") for loaded in part}
         for change in config_client.send(api, "apply", part, {"partial": True}).changes:
             results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
             for warning in change.warnings:
@@ -237,7 +237,7 @@ def _kinds_to_try(args: argparse.Namespace) -> set[str]:
 def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
     name, now = notification.KIND.name, time.time()
     rules = [document for file in args.files for kind, document in rules_in(file, name) if kind == name]
-    named = {alarm_named(api, each): each for each in args.alarm}
+    named = {alarm_named(api, alarm_id): alarm_id for alarm_id in args.alarm}
     body = {"rules": rules, "alarm_ids": [*named], "alone": args.alone}
     if args.at:
         local = datetime.fromtimestamp(now)
@@ -261,7 +261,7 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     body = {
         "rules": [document for kind, document in given if kind == tried.name],
         "tables": [document for kind, document in given if kind == "table"],
-        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in as_list(document)],
+        f"{tried.tried_on}s": [item for name in files for document in documents_in(name) for item in as_list(document)],
         "event_ids": args.stored,
         "alone": args.alone,
     }
@@ -269,8 +269,8 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
         return DONE
-    for each in found:
-        print_line("\n".join(_dry_run_lines(each)))
+    for rule in found:
+        print_line("\n".join(_dry_run_lines(rule)))
     return DONE
 
 

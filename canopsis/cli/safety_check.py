@@ -40,12 +40,12 @@ def _paragraphs(page: Mapping[str, Any], now: float) -> Iterator[str]:
         yield "the safety check lists no alarm"
     rows = [
         (
-            f"{each['name']}: {each['output']}" if each.get("output") else each["name"],
-            text_of(max(0, now - each["critical_since"])),
-            "yes" if each["reported_at"] else "no",
-            each["text"],
+            f"{entry['name']}: {entry['output']}" if entry.get("output") else entry["name"],
+            text_of(max(0, now - entry["critical_since"])),
+            "yes" if entry["reported_at"] else "no",
+            entry["text"],
         )
-        for each in page["data"]
+        for entry in page["data"]
     ]
     if rows:
         yield table(("ALARM", "CRITICAL FOR", "REPORTED", "REASON"), rows)

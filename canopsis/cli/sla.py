@@ -114,21 +114,21 @@ def _show(api: Api, args: argparse.Namespace) -> int:
 
 def _details(report: Found) -> Iterator[str]:
     zone = zone_of(report["timezone"])
-    for each in report["outages"]:
-        causes = ", ".join(member["name"] for member in each["causes"])
-        counted = f"{text_of(each['seconds'])} counted"
-        period = times.format_period(each["start"], each["stop"], zone)
+    for row in report["outages"]:
+        causes = ", ".join(member["name"] for member in row["causes"])
+        counted = f"{text_of(row['seconds'])} counted"
+        period = times.format_period(row["start"], row["stop"], zone)
         yield f"outage: {period}, {counted}{f': {causes}' if causes else ''}"
     if unlisted := report["outage_count"] - len(report["outages"]):
         yield f"and {unlisted} shorter outages"
-    for each in report["corrections"]:
-        period = times.format_period(each["start"], each["stop"], zone)
-        yield f"correction: {period} counts as {each['counts_as']}, by {each['author']}: {each['reason']}"
-    for each in report.get("proposals", ()):
-        period = times.format_period(each["start"], each["stop"], zone)
-        yield f"proposed: {period} as {each['counts_as']} instead of {each['recorded_as']}: {each['output']}"
-    for each in report["changes"]:
-        yield f"definition changed: {datetime.fromtimestamp(each['at'], zone):%Y-%m-%d %H:%M} {each['author']}".rstrip()
+    for row in report["corrections"]:
+        period = times.format_period(row["start"], row["stop"], zone)
+        yield f"correction: {period} counts as {row['counts_as']}, by {row['author']}: {row['reason']}"
+    for row in report.get("proposals", ()):
+        period = times.format_period(row["start"], row["stop"], zone)
+        yield f"proposed: {period} as {row['counts_as']} instead of {row['recorded_as']}: {row['output']}"
+    for row in report["changes"]:
+        yield f"definition changed: {datetime.fromtimestamp(row['at'], zone):%Y-%m-%d %H:%M} {row['author']}".rstrip()
 
 
 def _correct(api: Api, args: argparse.Namespace) -> int:
@@ -150,17 +150,17 @@ def _correct(api: Api, args: argparse.Namespace) -> int:
 def _decide(api: Api, args: argparse.Namespace) -> int:
     [report] = api.data("GET", f"{_path(args.id)}/sla", query={"period": args.period})
     proposals = report.get("proposals", [])
-    for each in proposals:
+    for proposal in proposals:
         if args.verb == "accept":
-            span = {name: datetime.fromtimestamp(each[name], UTC) for name in ("start", "stop")}
-            sent = msgspec.json.encode(span | {"counts_as": each["counts_as"], "reason": args.reason})
+            span = {name: datetime.fromtimestamp(proposal[name], UTC) for name in ("start", "stop")}
+            sent = msgspec.json.encode(span | {"counts_as": proposal["counts_as"], "reason": args.reason})
             api.data("POST", f"{_path(args.id)}/corrections", sent)
-            outcome = f"now counts as {each['counts_as']}"
+            outcome = f"now counts as {proposal['counts_as']}"
         else:
-            api.data("DELETE", f"{_path(args.id)}/proposals/{each['start']}")
+            api.data("DELETE", f"{_path(args.id)}/proposals/{proposal['start']}")
             outcome = "stays as it is"
         if not args.json:
-            period = times.format_period(each["start"], each["stop"], zone_of(report["timezone"]))
+            period = times.format_period(proposal["start"], proposal["stop"], zone_of(report["timezone"]))
             print_line(f"{args.id}: {period} {outcome}")
     if args.json:
         show_json(proposals)

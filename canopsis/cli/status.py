@@ -159,7 +159,7 @@ def render(report: HealthReport, source_rows: Sequence[Facts] = ()) -> str:
     if report.backup.archive:
         parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
     if report.ahead:
-        parts.append("\n".join(("limits ahead:", *(f"  {each.text()}" for each in report.ahead))))
+        parts.append("\n".join(("limits ahead:", *(f"  {forecast.text()}" for forecast in report.ahead))))
     parts.append(
         "\n".join((STATE_HEADINGS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
         if report.problems

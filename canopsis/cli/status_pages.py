@@ -157,7 +157,7 @@ def _subscribers(api: Api, args: argparse.Namespace) -> int:
 
 def _subscribe(api: Api, args: argparse.Namespace) -> int:
     choices = {"services": [] if args.all_services else args.service, "language": args.language}
-    for address in [parse_address(each) for each in args.addresses]:
+    for address in [parse_address(address) for address in args.addresses]:
         body = {"address": address} | {name: value for name, value in choices.items() if value is not None}
         api.data("POST", f"{_path(args)}/subscribers", msgspec.json.encode(body))
         print_line(f"subscribed {address}")

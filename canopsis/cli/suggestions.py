@@ -81,8 +81,10 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(shown)
         return DONE
-    for each in shown:
-        print_line(f"{each['id']}\n  {each['summary']}\n  {_REMEDIES[each['kind']]} {_effect(each['replay'])}")
+    for suggestion in shown:
+        print_line(
+            f"{suggestion['id']}\n  {suggestion['summary']}\n  {_REMEDIES[suggestion['kind']]} {_effect(suggestion['replay'])}"
+        )
     if not shown:
         print_line(f"no {'rejected ' if args.rejected else ''}suggestions from {found['alarms']} alarms")
     return DONE
@@ -90,7 +92,9 @@ def _list(api: Api, args: argparse.Namespace) -> int:
 
 def _accept(api: Api, args: argparse.Namespace) -> int:
     found = _load(api, args)
-    chosen = next((each for each in (*found["suggestions"], *found["rejected"]) if each["id"] == args.id), None)
+    chosen = next(
+        (suggestion for suggestion in (*found["suggestions"], *found["rejected"]) if suggestion["id"] == args.id), None
+    )
     if chosen is None:
         raise InputError.not_found("ID", args.id, "an id that canopsis suggestions list shows, with the same --days")
     for request in chosen["requests"]:
@@ -121,5 +125,5 @@ def _replay(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(results)
     else:
-        print_line("\n".join(f"{name} {_effect(each)}" for name, each in results.items()))
+        print_line("\n".join(f"{name} {_effect(result)}" for name, result in results.items()))
     return DONE

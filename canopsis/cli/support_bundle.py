@@ -36,7 +36,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json({"file": str(path), "files": sorted(found.parts), "missing": found.missing})
     else:
-        print_line("\n".join([*(f"missing: {each}" for each in found.missing), f"wrote {path}"]))
+        print_line("\n".join([*(f"missing: {omission}" for omission in found.missing), f"wrote {path}"]))
         print_line(
             "Secrets are masked. Names of hosts and users, and texts of events, are not: read it before you send it."
         )

@@ -61,7 +61,7 @@ def _wait_for_attempt(api: Api, accepted: Mapping[str, Any], args: argparse.Name
         own = (
             x for x in api.data("GET", f"{PREFIX}/notifications", query=asked) if x["event_id"] == accepted["event_id"]
         )
-        found.extend(each for each in own if each["state"] != "waiting" or each.get("reason"))
+        found.extend(ticket for ticket in own if ticket["state"] != "waiting" or ticket.get("reason"))
         return bool(found)
 
     return found[0] if wait.until(has_result, args.wait) else None

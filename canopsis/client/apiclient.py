@@ -174,7 +174,7 @@ class Api:
                     raise self._failure({url: error}) from None
                 failures[url] = error
             else:
-                self._urls.sort(key=lambda each: each != url)
+                self._urls.sort(key=lambda other: other != url)
                 wait = 0.0 if got.retry_after is None else max(got.retry_after, 1.0)
                 return ApiResponse(got.status, got.reason, got.content, got.content_type, wait)
         raise self._failure(failures)

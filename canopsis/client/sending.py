@@ -145,8 +145,8 @@ def _results_by_index(response: ApiResponse) -> dict[int, Mapping[str, Any]]:
     """Return the per-event results of a response, keyed by the event's index in the request."""
     try:
         found = json.loads(response.content)
-        each = found.get("data") if response.good else found.get("errors")
-        return {one["index"]: one for one in each or () if isinstance(one["index"], int)}
+        result = found.get("data") if response.good else found.get("errors")
+        return {one["index"]: one for one in result or () if isinstance(one["index"], int)}
     except (ValueError, KeyError, TypeError, AttributeError):
         return {}
 

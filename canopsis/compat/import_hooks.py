@@ -70,7 +70,7 @@ class MovedModuleFinder:
         current = import_module(MOVED[old])
         if old in RENAMED:
             # The old path keeps a module of its own, because a name can have other parameters under the new path.
-            kept = {name: each for name, each in vars(current).items() if name[0] != "_" and name not in RENAMED[old]}
+            kept = {name: value for name, value in vars(current).items() if name[0] != "_" and name not in RENAMED[old]}
             vars(module).update(kept, __getattr__=partial(_get_former_name, old))
         else:
             sys.modules[old] = current

@@ -55,7 +55,7 @@ def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
     """Return ``{notice id: alarm id}`` for the due notices. A notice is an alarm's notification state in one rule."""
     with store_errors("reading notices"):
         found = db[notices.COLLECTION].find({"wake_at": {"$gte": 0, "$lte": now}}, ["alarm_id"])
-        return {each["_id"]: each["alarm_id"] for each in found.sort("wake_at").limit(limit)}
+        return {document["_id"]: document["alarm_id"] for document in found.sort("wake_at").limit(limit)}
 
 
 def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:

@@ -88,7 +88,7 @@ def add_up(times: Iterable[CountedTime], hours: Sequence[Period] | None = None) 
 def overlap(periods: Sequence[Period], start: float, stop: float) -> float:
     """Return how many seconds from ``start`` to ``stop`` lie in the sorted, disjoint ``periods``."""
     seconds: float = 0
-    index = bisect_right(periods, start, key=lambda each: each.stop)
+    index = bisect_right(periods, start, key=lambda period: period.stop)
     while index < len(periods) and periods[index].start < stop:
         seconds += min(stop, periods[index].stop) - max(start, periods[index].start)
         index += 1

@@ -97,7 +97,7 @@ def is_info_name(name: object) -> bool:
 def info_of(value: object) -> Info | None:
     """Return the value to store for a custom attribute (info), with lists sorted, or None if it is invalid."""
     if isinstance(value, list):
-        return sorted(value) if all(type(each) is str for each in value) and sum(map(len, value)) <= MAX_INFO else None
+        return sorted(value) if all(type(item) is str for item in value) and sum(map(len, value)) <= MAX_INFO else None
     if isinstance(value, str):
         return value if len(value) <= MAX_INFO else None
     return value if isinstance(value, int) and abs(value) < 1 << 63 else None

@@ -354,8 +354,10 @@ def login_remedy(server: str, accounts: Sequence[str]) -> str:
 def inactive_contact_warning(contact: InactiveContact) -> Problem:
     """Return the warning that a contact is not notified, with the rotas, teams and rules that rely on it."""
     affected = ", ".join(
-        "the fallback" if each.kind == "notification-settings" else f"{each.kind.replace('-', ' ')} {each.id}"
-        for each in contact.used_by
+        "the fallback"
+        if reference.kind == "notification-settings"
+        else f"{reference.kind.replace('-', ' ')} {reference.id}"
+        for reference in contact.used_by
     )
     what = f"is not notified, because the user {contact.user} is {contact.state}. This affects: {affected}"
     command = "enable" if contact.state == "disabled" else "ensure"
@@ -365,7 +367,7 @@ def inactive_contact_warning(contact: InactiveContact) -> Problem:
 
 def worst(found: Sequence[Problem]) -> str:
     """Return the overall health of a site: "well", "starting", "degraded" or "down"."""
-    return min((each.severity for each in found if each.is_fault), key=SEVERITIES.index, default="well")
+    return min((problem.severity for problem in found if problem.is_fault), key=SEVERITIES.index, default="well")
 
 
 def _of_servers(servers: Sequence[Server]) -> Iterator[Problem]:
@@ -411,7 +413,7 @@ def _of_schema(current: int, needed: int) -> Iterator[Problem]:
 def _of_processes(facts: HealthFacts) -> Iterator[Problem]:
     names = [process.name for process in facts.chain]
     for process in facts.chain:
-        alive = [each for each in facts.of_process(process.name) if each.alive]
+        alive = [instance for instance in facts.of_process(process.name) if instance.alive]
         if not alive:
             todo = "see: service amqp2engines status, and var/log/engines/"
             severity: Severity = "degraded" if process.name == RUNNER else "down"
@@ -429,22 +431,22 @@ def _of_processes(facts: HealthFacts) -> Iterator[Problem]:
 def _of_missing_engines(facts: HealthFacts) -> Iterator[Problem]:
     reporting = [instance for instance in facts.instances or () if instance.alive and instance.engines]
     # A process that is down has its own problem, and may be the one that has the engine.
-    if not facts.chain or {each.name for each in facts.chain} - {each.process for each in reporting}:
+    if not facts.chain or {process.name for process in facts.chain} - {instance.process for instance in reporting}:
         return
-    running = {engine for each in reporting for engine in each.engines}
+    running = {engine for instance in reporting for engine in instance.engines}
     for kind in facts.kinds:
-        for engine in (each for each in ENGINES_OF_KIND[kind] if each not in running):
+        for engine in (engine for engine in ENGINES_OF_KIND[kind] if engine not in running):
             what = f"does not run, so the items of the kind {kind} have no effect"
             yield Problem("warning", f"engine {engine}", what, "add it to engines_chain, and deploy again")
 
 
 def _of_partitions(process: Process, alive: Sequence[Instance]) -> Iterator[Problem]:
-    free = sorted(set(range(process.partitions)).difference(*(each.partitions for each in alive)))
+    free = sorted(set(range(process.partitions)).difference(*(instance.partitions for instance in alive)))
     if not free:
         return
     numbers = ", ".join(map(str, free))
     severity: Severity = "down" if len(free) == process.partitions else "degraded"
-    if any(each.young for each in alive):
+    if any(instance.young for instance in alive):
         yield Problem("starting", f"process {process.name}", f"no process works on partitions {numbers} yet")
         return
     todo = "see: service amqp2engines status, and var/log/engines/"
@@ -489,8 +491,8 @@ def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
         if not instance.alive and not instance.ended:
             silent.setdefault(instance.host, []).append(instance)
     for host, gone in silent.items():
-        names = ", ".join(each.id.removeprefix("instance:") for each in gone)
-        age = min(each.age for each in gone)
+        names = ", ".join(instance.id.removeprefix("instance:") for instance in gone)
+        age = min(instance.age for instance in gone)
         todo = f"on that host: service amqp2engines status; if it is gone for good: canopsis engine forget {host}"
         yield Problem(
             "degraded", f"host {host}", f"{names} stopped reporting {age:.0f} s ago without shutting down", todo
@@ -500,7 +502,7 @@ def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
 def _of_queues(facts: HealthFacts) -> Iterator[Problem]:
     owners = {queue: process.name for process in facts.chain for queue in process.queues}
     for queue in facts.queues or ():
-        readers = [each for each in facts.of_process(owners.get(queue.name, "")) if each.alive]
+        readers = [instance for instance in facts.of_process(owners.get(queue.name, "")) if instance.alive]
         if queue.messages is None:
             todo = "the engines create it when they start; do: service amqp2engines restart"
             yield Problem("down", f"queue {queue.name}", "does not exist: messages sent to it are lost", todo)
@@ -538,9 +540,11 @@ def _of_destinations(failing: Sequence[FailingDestination]) -> Iterator[Problem]
         "correct the address or the receiver, then send a test, or retry the message under Sent notifications in the "
         "console; the next delivery ends this warning"
     )
-    for each in failing:
-        outcome = "has been retried for minutes" if each.is_retried else "was not delivered"
-        yield Problem("warning", each.label, f"the latest notification {outcome}: {' '.join(each.error.split())}", todo)
+    for failure in failing:
+        outcome = "has been retried for minutes" if failure.is_retried else "was not delivered"
+        yield Problem(
+            "warning", failure.label, f"the latest notification {outcome}: {' '.join(failure.error.split())}", todo
+        )
 
 
 def _of_lost_failures(lost: Sequence[LostFailure]) -> Iterator[Problem]:
@@ -554,19 +558,19 @@ def _of_lost_failures(lost: Sequence[LostFailure]) -> Iterator[Problem]:
 
 
 def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
-    for each in silent[:MAX_LISTED_SOURCES]:
-        since = datetime.fromtimestamp(each.silent_since, UTC)
+    for source in silent[:MAX_LISTED_SOURCES]:
+        since = datetime.fromtimestamp(source.silent_since, UTC)
         what = f"has been silent since {since:%Y-%m-%d %H:%M} UTC: its problems go unseen"
         todo = "check that it runs and reaches this site; if it is gone for good, disable or delete its entity"
-        yield Problem("warning", f"source {each.name}", what, todo)
+        yield Problem("warning", f"source {source.name}", what, todo)
     if len(silent) > MAX_LISTED_SOURCES:
         todo = "see: canopsis sources"
         yield Problem("warning", "sources", f"{len(silent) - MAX_LISTED_SOURCES} more are silent", todo)
 
 
 def _of_rules(unusable: Sequence[UnusableRule]) -> Iterator[Problem]:
-    for kind in dict.fromkeys(each.kind for each in unusable):
-        ids = [each.id for each in unusable if each.kind == kind]
+    for kind in dict.fromkeys(rule.kind for rule in unusable):
+        ids = [rule.id for rule in unusable if rule.kind == kind]
         more = f" and {len(ids) - MAX_LISTED_RULES} more" if len(ids) > MAX_LISTED_RULES else ""
         what = f"this release cannot use {', '.join(ids[:MAX_LISTED_RULES])}{more}"
         todo = f"see why, then correct or delete each: canopsis rules list --kind {kind}"

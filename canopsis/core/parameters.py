@@ -149,7 +149,7 @@ def several(description: str, values: Sequence[str | int], names: Iterable[str] 
 
     ``names`` has a label for each value, such as ``critical`` for a state number. It is shown in the help text.
     """
-    known = {str(each): each for each in values}
+    known = {str(value): value for value in values}
     kind = "integer" if isinstance(values[0], int) else "string"
     schema = {"type": "array", "minItems": 1, "items": {"type": kind, "enum": list(values)}}
 

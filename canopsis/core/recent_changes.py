@@ -69,4 +69,4 @@ def related_periods(alarm: Mapping[str, Any]) -> list[tuple[float, float]]:
     """Return the periods in which a change may explain why an alarm opened, or why it last got worse."""
     # The snapshot in a notification has no ``failed_at``. For a page, the last change of state is the nearest to it.
     last_failure = alarm.get("failed_at", alarm["updated"]) or alarm["created"]
-    return [(each - LOOKBACK, each + REPORTING_DELAY) for each in {alarm["created"], last_failure}]
+    return [(moment - LOOKBACK, moment + REPORTING_DELAY) for moment in {alarm["created"], last_failure}]

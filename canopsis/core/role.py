@@ -66,7 +66,7 @@ class Role(ConfigObject, kw_only=True):
 
     def scope(self) -> Scope | None:
         """Return the entities that the role is limited to; None for all. Raises InputError."""
-        selections = [selection.read(each, f"facts[{index}]") for index, each in enumerate(self.facts)]
+        selections = [selection.read(fact, f"facts[{index}]") for index, fact in enumerate(self.facts)]
         return Scope((frozenset((*self.perimeter, *selections)),)) if self.perimeter or selections else None
 
     def may(self, right: str) -> bool:

@@ -191,8 +191,8 @@ def _plain(kind: inspect.Type) -> Iterator[inspect.Type]:
     if isinstance(kind, inspect.Metadata):
         yield from _plain(kind.type)
     elif isinstance(kind, inspect.UnionType):
-        for each in kind.types:
-            yield from _plain(each)
+        for member_type in kind.types:
+            yield from _plain(member_type)
     else:
         yield kind
 

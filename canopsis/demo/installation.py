@@ -98,7 +98,7 @@ def _add_company(
     def is_processed() -> bool:
         # Without the mark of its window, the planned work would open the alarm of a business service.
         in_window = api.data("GET", f"{PREFIX}/alarms", query={"component": company.HOST_IN_MAINTENANCE})
-        return len(entities.by_ids(db, checked)) == len(checked) and any(each["maintenance"] for each in in_window)
+        return len(entities.by_ids(db, checked)) == len(checked) and any(alarm["maintenance"] for alarm in in_window)
 
     if not wait.until(is_processed, ENGINE_TIMEOUT):
         raise SiteError("the engines do not process the demo's events: see canopsis status")
@@ -152,7 +152,7 @@ def _rules_that_would_notify(db: Store, now: float) -> list[str]:
         for state in (1, 2)
     )
     alarms = chain(alarms, business_services.sample_alarms(now))
-    return sorted({each.rule.id for alarm in alarms for each in enabled.matching_ever(snapshot_alert(alarm))})
+    return sorted({loaded.rule.id for alarm in alarms for loaded in enabled.matching_ever(snapshot_alert(alarm))})
 
 
 def send_events(api: Api, events: list[Document]) -> None:
@@ -175,7 +175,9 @@ def remove(api: Api, db: Store, report: Report = print) -> bool:
     for kind, name in reversed(record.items):
         _delete(api, f"{kinds()[kind].path}/{name}")
     # Deleting a host also deletes its services.
-    for entity_id in entities.by_ids(db, [each for each in record.entity_ids if not each.startswith("resource:")]):
+    for entity_id in entities.by_ids(
+        db, [entity_id for entity_id in record.entity_ids if not entity_id.startswith("resource:")]
+    ):
         _delete(api, f"entities/{quote(entity_id, safe='')}")
     _purge(db, record)
     own_hosts = demo.unused_own_hosts(db)

@@ -61,5 +61,5 @@ def _find_texts(value: object) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict | list):
-        for each in value.values() if isinstance(value, dict) else value:
-            yield from _find_texts(each)
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _find_texts(item)

@@ -81,8 +81,8 @@ _DISK_FULL = Runbook(
 
 
 def configuration() -> list[Document]:
-    jobs = [{"kind": "job"} | document_of(each) for each in (_RESTART, _CLEAN, _DIAGNOSE)]
-    return jobs + [{"kind": "runbook"} | document_of(each) for each in (_WEB_DOWN, _DISK_FULL, _SWITCH_DOWN)]
+    jobs = [{"kind": "job"} | document_of(job) for job in (_RESTART, _CLEAN, _DIAGNOSE)]
+    return jobs + [{"kind": "runbook"} | document_of(runbook) for runbook in (_WEB_DOWN, _DISK_FULL, _SWITCH_DOWN)]
 
 
 def diagnose_switch(alarm: Alarm, person: str, *, number: int, now: float) -> Run:

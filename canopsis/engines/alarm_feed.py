@@ -29,8 +29,10 @@ class AlarmFeed:
         """
         changed = ctx.ask(change_feed.unread_alarms, self._topic, fields, MAX_CHANGES, self._failed.attempt)
         seen = self._revisions
-        snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
-        revisions = {name: each["rev"] for name, each in snapshots.items()}
+        snapshots = {
+            name: snapshot for name, snapshot in changed.snapshots.items() if snapshot["rev"] >= seen.get(name, 0)
+        }
+        revisions = {name: snapshot["rev"] for name, snapshot in snapshots.items()}
         if changed.is_complete:
             self._revisions = ChainMap(revisions, seen.maps[0])
         else:
@@ -49,7 +51,7 @@ def current_alarms(
     to_read = changed.unknown | doubtful
     if not changed.is_complete:
         to_read |= changed.snapshots.keys()
-    found = [each for name, each in changed.snapshots.items() if each["open"] and name not in to_read]
+    found = [snapshot for name, snapshot in changed.snapshots.items() if snapshot["open"] and name not in to_read]
     if to_read:
         found += ctx.ask(alarms.open_with_fields, to_read, fields)
     return to_read | changed.snapshots.keys(), found

@@ -34,7 +34,7 @@ def merge(now: float, ctx: Context, failed: FailedItems) -> Effects:
         return Effects()
     hourly = ctx.ask(event_log.progress, HOURLY).segment
     merges: list[Operation] = []
-    for run in (each for each in _runs(found) if len(each) > 1):
+    for run in (run for run in _runs(found) if len(run) > 1):
         ids = tuple(part["_id"] for part in run)
         if merged := failed.attempt(
             f"segments {ids[0]} to {ids[-1]}", segments.merge_documents, run, values=ids[-1] > hourly

@@ -96,10 +96,10 @@ class SafetyCheck:
                     overdue_id: structs.replace(listed[overdue_id], reported_at=now) for overdue_id in overdue_ids
                 }
 
-        awaiting_turn = {each.alarm_id for each in in_doubt}.difference(examined)
-        gone = [each for each in stored.values() if each.id not in listed and each.alarm_id not in awaiting_turn]
+        awaiting_turn = {entry.alarm_id for entry in in_doubt}.difference(examined)
+        gone = [entry for entry in stored.values() if entry.id not in listed and entry.alarm_id not in awaiting_turn]
         entries: list[Operation] = [
-            safety_check.save_alarm(each) for each in listed.values() if each != stored.get(each.id)
+            safety_check.save_alarm(entry) for entry in listed.values() if entry != stored.get(entry.id)
         ]
         entries += _remove_entries(gone, ctx)
 
@@ -130,9 +130,11 @@ class SafetyCheck:
         self, in_doubt: Sequence[Candidate], stored: Mapping[str, StoredAlarm], now: float
     ) -> list[str]:
         """Pick up to ``MAX_EXAMINED`` alarm ids to examine: those about to be reported, then the others in rotation."""
-        examined_at = {each.alarm_id: self._examined_at.get(each.alarm_id, 0.0) for each in in_doubt}
-        in_turn = sorted(in_doubt, key=lambda each: (examined_at[each.alarm_id], bool(each.cause_id), -each.created))
-        alarm_ids = [each.alarm_id for each in in_turn]
+        examined_at = {entry.alarm_id: self._examined_at.get(entry.alarm_id, 0.0) for entry in in_doubt}
+        in_turn = sorted(
+            in_doubt, key=lambda entry: (examined_at[entry.alarm_id], bool(entry.cause_id), -entry.created)
+        )
+        alarm_ids = [entry.alarm_id for entry in in_turn]
 
         faults = (entry for entry in stored.values() if not entry.diagnosis.only_listed)
         unreported = {entry.alarm_id for entry in faults if entry.reported_at is None}
@@ -150,12 +152,12 @@ class SafetyCheck:
         def examine(some_ids: Sequence[str]) -> list[StoredAlarm]:
             missed = self._find_missed(some_ids, now, ctx)
             diagnoses = self._diagnose(missed, now, ctx) if missed else {}
-            entries = [_describe_missed(each, diagnoses[each.id]) for each in missed if each.id in diagnoses]
+            entries = [_describe_missed(entry, diagnoses[entry.id]) for entry in missed if entry.id in diagnoses]
             unexamined.difference_update(some_ids)
             return entries
 
         entries = [each for part in self._failed.attempt_batch("alarm", alarm_ids, examine) for each in part]
-        for alarm in (each for each in in_doubt if each.alarm_id in unexamined):
+        for alarm in (entry for entry in in_doubt if entry.alarm_id in unexamined):
             item = f"notifications of {alarm.entity_id}"
             delivered_at = self._failed.attempt(item, ctx.ask, safety_check.read_last_deliveries, [alarm.entity_id])
             if not _was_named(alarm, delivered_at or {}):
@@ -164,8 +166,8 @@ class SafetyCheck:
 
     def _find_missed(self, alarm_ids: Sequence[str], now: float, ctx: Context) -> list[MissedAlarm]:
         examined = ctx.ask(alarms.by_ids, alarm_ids)
-        causes = ctx.ask(alarms.by_ids, sorted({each.cause.alarm_id for each in examined if each.cause is not None}))
-        entity_ids = {each.entity_id for each in (*examined, *causes)}
+        causes = ctx.ask(alarms.by_ids, sorted({alarm.cause.alarm_id for alarm in examined if alarm.cause is not None}))
+        entity_ids = {alarm.entity_id for alarm in (*examined, *causes)}
         self._delivered_at |= ctx.ask(safety_check.read_last_deliveries, entity_ids)
         causes_by_id = {cause.id: cause for cause in causes}
         return find_missed_alarms(examined, causes=causes_by_id, delivered_at=self._delivered_at, now=now)
@@ -173,21 +175,21 @@ class SafetyCheck:
     def _diagnose(self, missed: Sequence[MissedAlarm], now: float, ctx: Context) -> dict[str, Diagnosis]:
         active_rules = self._rules.current(ctx, fresh=True).rules
         saved_at = ctx.ask(rules.saved_times, KIND.name)
-        alarm_ids = {alarm.id for each in missed for alarm in (each.alarm, each.cause) if alarm is not None}
+        alarm_ids = {alarm.id for entry in missed for alarm in (entry.alarm, entry.cause) if alarm is not None}
         by_alarm: dict[str, list[Notice]] = {alarm_id: [] for alarm_id in alarm_ids}
         for notice in ctx.ask(notices.of_alarms, alarm_ids):
             by_alarm[notice.alarm_id].append(notice)
         return {
-            each.id: diagnose(
-                each,
+            entry.id: diagnose(
+                entry,
                 rules=active_rules,
-                notices=by_alarm[each.alarm.id] + ([] if each.cause is None else by_alarm[each.cause.id]),
+                notices=by_alarm[entry.alarm.id] + ([] if entry.cause is None else by_alarm[entry.cause.id]),
                 now=now,
                 rules_saved_at=saved_at,
                 messages_kept_since=now - notifications.KEPT,
             )
-            for each in missed
-            if not continues_named_problem(each, by_alarm[each.alarm.id])
+            for entry in missed
+            if not continues_named_problem(entry, by_alarm[entry.alarm.id])
         }
 
     def _queue_summary(self, overdue: Sequence[StoredAlarm], now: float, ctx: Context) -> list[Operation]:
@@ -213,7 +215,11 @@ def _was_named(alarm: Candidate, delivered_at: LastDeliveries, cause_entity_id: 
 def _sender_started_at(now: float, ctx: Context) -> float | None:
     """Return when the longest-running notification sender started, or None if none is running."""
     running = ctx.ask(leases.instances, leases.ALIVE_SECONDS)
-    uptimes = [min(each["starts"], default=now) for each in running if "notification_sender" in each.get("engines", ())]
+    uptimes = [
+        min(instance["starts"], default=now)
+        for instance in running
+        if "notification_sender" in instance.get("engines", ())
+    ]
     return now - max(uptimes) if uptimes else None
 
 
@@ -249,40 +255,42 @@ def _update_entries(
     sender_started_at: float | None,
 ) -> tuple[dict[str, StoredAlarm], list[str]]:
     """Return the updated records of the unnotified alerts by their ids, and the ids to report now."""
-    diagnoses = {each.id: each.diagnosis for each in missed}
-    known = [stored[each] for each in diagnoses if each in stored]
-    reported_at = {each.id: each.reported_at for each in known if each.reported_at is not None}
+    diagnoses = {entry.id: entry.diagnosis for entry in missed}
+    known = [stored[diagnosis] for diagnosis in diagnoses if diagnosis in stored]
+    reported_at = {entry.id: entry.reported_at for entry in known if entry.reported_at is not None}
     decision = decide_summary(
         diagnoses,
-        patience={each.id: each.patience for each in known},
+        patience={entry.id: entry.patience for entry in known},
         reported=reported_at,
         last_summary_at=progress.last_summary_at,
         sender_up_since=None if sender_started_at is None else max(sender_started_at, progress.sender_down_at),
         now=progress.checked_at,
     )
     entries = {
-        each.id: structs.replace(each, patience=decision.patience[each.id], reported_at=reported_at.get(each.id))
-        for each in missed
+        entry.id: structs.replace(entry, patience=decision.patience[entry.id], reported_at=reported_at.get(entry.id))
+        for entry in missed
     }
     return entries, decision.alarm_ids
 
 
 def _remove_entries(gone: Sequence[StoredAlarm], ctx: Context) -> list[Operation]:
     """Return the writes that take alarms off the "unnotified" list, remembering open ones that were reported."""
-    reported_ids = [each.alarm_id for each in gone if each.reported_at is not None]
-    still_open = {each["_id"] for each in ctx.ask(alarms.open_with_fields, reported_ids, [])} if reported_ids else set()
+    reported_ids = [entry.alarm_id for entry in gone if entry.reported_at is not None]
+    still_open = (
+        {alarm["_id"] for alarm in ctx.ask(alarms.open_with_fields, reported_ids, [])} if reported_ids else set()
+    )
     writes: list[Operation] = []
-    for each in gone:
-        if each.reported_at is None or each.alarm_id not in still_open:
-            writes.append(Delete(each.id))
-        elif each.is_listed:
-            writes.append(safety_check.save_alarm(structs.replace(each, is_listed=False)))
+    for entry in gone:
+        if entry.reported_at is None or entry.alarm_id not in still_open:
+            writes.append(Delete(entry.id))
+        elif entry.is_listed:
+            writes.append(safety_check.save_alarm(structs.replace(entry, is_listed=False)))
     return writes
 
 
 def _describe_summary(overdue: Sequence[StoredAlarm], now: float) -> tuple[str, dict[str, object]]:
     """Return the subject and data of the message about unnotified alarms, in the alarm format that notifiers expect."""
-    oldest_first = sorted(overdue, key=lambda each: (each.critical_since, each.name))
+    oldest_first = sorted(overdue, key=lambda entry: (entry.critical_since, entry.name))
     noun = "alerts" if any(entry.alert_id for entry in overdue) else "alarms"
     what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical {noun}"
     headline = f"Nobody was notified of {what}"
@@ -294,7 +302,7 @@ def _describe_summary(overdue: Sequence[StoredAlarm], now: float) -> tuple[str, 
         lines.append(f"- and {len(overdue) - MAX_NAMED} more")
     lines.append("Find somebody to handle this. Then run canopsis safety-check and canopsis doctor.")
 
-    summary_id = notification_id(RULE, *sorted(each.id for each in overdue))
+    summary_id = notification_id(RULE, *sorted(entry.id for entry in overdue))
     alarm = Alarm(
         id=summary_id,
         display_name=display_name(summary_id),

@@ -61,12 +61,12 @@ class WriteBackEngine(Engine):
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Queue a downtime message for each new, changed or ended maintenance period. Raises StoreError."""
-        rules = {each.rule.id: each.rule for each in self._rules.current(ctx).rules if each.rule.writes_back}
+        rules = {loaded.rule.id: loaded.rule for loaded in self._rules.current(ctx).rules if loaded.rule.writes_back}
         if not rules:
             return Effects()
         due = dict(
             _due_periods(
-                [each for each in rules.values() if each.sends_windows],
+                [rule for rule in rules.values() if rule.sends_windows],
                 self._windows.current(ctx),
                 now,
                 self.failed_items,
@@ -92,7 +92,7 @@ class WriteBackEngine(Engine):
         entries = [write_back.outbox_entry(x, changed[x], ctx.new_id(), now) for x in changed if x.rule in rules]
         return Effects(
             write={notifications.COLLECTION: [*entries]} if entries else {},
-            afterwards={write_back.COLLECTION: [write_back.remember(*each) for each in changed.items()]},
+            afterwards={write_back.COLLECTION: [write_back.remember(*pair) for pair in changed.items()]},
         )
 
 
@@ -102,7 +102,7 @@ def _due_periods(
     for window, upcoming in next_periods(windows, now, failed) if rules else ():
         is_due = upcoming.start <= now + LEAD_SECONDS
         if is_due and _can_be_sent(window.rule):
-            for period in takewhile(lambda each: each.start <= now + LEAD_SECONDS, window.schedule.periods(now)):
+            for period in takewhile(lambda period: period.start <= now + LEAD_SECONDS, window.schedule.periods(now)):
                 start = int(max(period.start, 0))
                 stop = int(min(period.stop, start + MAX_LENGTH))
                 for each in rules:

@@ -13,8 +13,8 @@ _MIN_SITE_SECRET_LENGTH = 8
 _TERMINAL_CODES = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]")
 _LABEL = r"(?:password|passwd|_pass|secret|token|api_?key|authkey)"
 _SECRET_PATTERNS = tuple(
-    re.compile(each, re.IGNORECASE)
-    for each in (
+    re.compile(pattern, re.IGNORECASE)
+    for pattern in (
         rf'({_LABEL}"?[=:] ?")(?:\\.|[^"\\\n])+',
         rf"""({_LABEL}(?:=|\\?["']?[=:] ?\\?["']))[^\s"'\\&]+""",
         r"(\bAuthorization\W{1,6}(?:Bearer|Basic) )[\w.~+/=-]+",
@@ -36,7 +36,7 @@ def clean_output(text: str, settings: Settings, secrets: Iterable[str]) -> str:
     """Remove terminal codes, and mask the known secrets and whatever is labelled as one."""
     known = [*secrets, *_site_secrets]
     # Ansible prints results as JSON.
-    known += [json.dumps(each, ensure_ascii=False)[1:-1] for each in known]
+    known += [json.dumps(secret, ensure_ascii=False)[1:-1] for secret in known]
     text = without_secrets(_TERMINAL_CODES.sub("", text), settings, known)
     for pattern in _SECRET_PATTERNS:
         text = pattern.sub(rf"\1{MASK}", text)

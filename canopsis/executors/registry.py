@@ -6,7 +6,9 @@ from canopsis.errors import InputError
 from canopsis.executors import ansible, awx, rundeck, webhook
 from canopsis.executors.executor import Executor
 
-EXECUTORS = {each.kind: each for each in (ansible.EXECUTOR, awx.EXECUTOR, rundeck.EXECUTOR, webhook.EXECUTOR)}
+EXECUTORS = {
+    executor.kind: executor for executor in (ansible.EXECUTOR, awx.EXECUTOR, rundeck.EXECUTOR, webhook.EXECUTOR)
+}
 
 
 def executor_of(kind: str) -> Executor:

@@ -47,7 +47,7 @@ def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Loc
 
 def items_of(file: str, documents: Iterable[object], default_kind: str = DEFAULT_KIND) -> list[Located]:
     """Convert parsed documents, each one item or a list of items, to configuration items. Raises InputError."""
-    return [Located(item_of(each, file, default_kind), file) for document in documents for each in as_list(document)]
+    return [Located(item_of(item, file, default_kind), file) for document in documents for item in as_list(document)]
 
 
 def as_list(document: object) -> list[object]:
@@ -108,7 +108,9 @@ def _unreadable(name: str, error: OSError) -> SiteError:
 
 def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
     """Replace the items' references to environment variables and files with the secret values. Raises InputError."""
-    return [Located(resolve_references(each.item, partial(_secret, each, variables)), each.file) for each in items]
+    return [
+        Located(resolve_references(loaded.item, partial(_secret, loaded, variables)), loaded.file) for loaded in items
+    ]
 
 
 def _secret(owner: Located, variables: Mapping[str, str], field: str, source: str, name: str) -> str:

@@ -143,7 +143,7 @@ def read_cell(header: Header, cells: Sequence[str], pattern: str) -> str | None:
 def likely_columns(lines: Sequence[str]) -> list[str]:
     """Guess the column names of a CSV file with no known header: use the first row that fills most columns."""
     texts = [text for _, text in _top_rows(lines)]
-    separator = max(SEPARATORS, key=lambda each: sum(len(_split(text, each)) > 1 for text in texts))
+    separator = max(SEPARATORS, key=lambda separator: sum(len(_split(text, separator)) > 1 for text in texts))
     candidates = [[*filter(None, _split(text, separator))] for text in texts]
     width = max(map(len, candidates), default=0)
     return next((names for names in candidates if 2 * len(names) > width), [])
@@ -154,7 +154,7 @@ def _continues_table(text: str, above: Sequence[str], separators: Sequence[str])
 
     It does if a line in ``above``, other than a note, has more than half as many filled cells.
     """
-    splitting = [each for each in separators if len(_split(text, each)) > 1]
+    splitting = [separator for separator in separators if len(_split(text, separator)) > 1]
     for separator in splitting or separators:
         width = sum(map(bool, _split(text, separator)))
         for line in above:

@@ -82,7 +82,7 @@ class _Reader:
             if isinstance(node, yaml.ScalarNode):
                 self._cache[id(node)] = self._scalar(node)
             elif isinstance(node, yaml.SequenceNode):
-                self._cache[id(node)] = [self.value(each) for each in node.value]
+                self._cache[id(node)] = [self.value(child) for child in node.value]
             else:
                 self._cache[id(node)] = self._mapping(node)
             self._in_progress.remove(id(node))
@@ -95,10 +95,10 @@ class _Reader:
             if not isinstance(key, yaml.ScalarNode):
                 raise yaml.constructor.ConstructorError(None, None, "a key must be a string", key.start_mark)
             if key.value == "<<" and not key.style:
-                for each in value.value if isinstance(value, yaml.SequenceNode) else [value]:
-                    if not isinstance(each, yaml.MappingNode):
-                        raise yaml.constructor.ConstructorError(None, None, "<< needs a mapping", each.start_mark)
-                    merged = self.value(each) | merged
+                for child in value.value if isinstance(value, yaml.SequenceNode) else [value]:
+                    if not isinstance(child, yaml.MappingNode):
+                        raise yaml.constructor.ConstructorError(None, None, "<< needs a mapping", child.start_mark)
+                    merged = self.value(child) | merged
             elif key.value in found:
                 reason = f"the key {key.value} appears twice"
                 raise yaml.constructor.ConstructorError(None, None, reason, key.start_mark)

@@ -102,8 +102,8 @@ def _compare(settings: IcingaSettings, tracker: IcingaTracker, section: str) -> 
 def _parents(objects: Iterable[Json], section: str) -> Iterator[tuple[str, object]]:
     """Yield the id and the parents of each dependent entity, and log the dependencies that are skipped."""
     dependencies = Dependencies()
-    for each in objects:
-        dependencies.add(each["name"], each)
+    for result in objects:
+        dependencies.add(result["name"], result)
     for found in dependencies.found():
         if isinstance(found, Edit):
             yield found.id, found.facts["parents"]

@@ -128,12 +128,12 @@ def _listen_to_datagrams(settings: GatewaySettings, folder: Path, intake: Intake
     if settings.snmp.port:
         users = {
             name: usm.User(
-                each.auth,
-                each.auth_password,
-                "" if each.privacy == "none" else each.privacy,
-                each.privacy_password or each.auth_password,
+                user.auth,
+                user.auth_password,
+                "" if user.privacy == "none" else user.privacy,
+                user.privacy_password or user.auth_password,
             )
-            for name, each in settings.snmp_users.items()
+            for name, user in settings.snmp_users.items()
         }
         decoder = snmp.Decoder(items_of(settings.snmp.communities), users, _start_engine(folder))
         bound = _bind(settings.listen, settings.snmp.port, socket.SOCK_DGRAM, "snmp")

@@ -128,4 +128,4 @@ class GatewaySettings:
 
 
 def items_of(text: str) -> list[str]:
-    return [each.strip() for each in text.split(",") if each.strip()]
+    return [part.strip() for part in text.split(",") if part.strip()]

@@ -138,7 +138,7 @@ def request(
     text = response.content[:MOST_READ].decode("utf-8", "replace").strip()
     # Error pages often quote the request, including its credentials.
     logins = [*_logins(sent), *proxy.secrets()]
-    reason, text = (without_secrets(each, settings, logins) for each in (response.reason, text))
+    reason, text = (without_secrets(detail, settings, logins) for detail in (response.reason, text))
     receipt = f"{response.status} {reason}{': ' if text else ''}{bounded(text, MOST_SHOWN)}"
     return HttpResponse(response.status, receipt, response.content, response.retry_after or 0.0, response.headers)
 

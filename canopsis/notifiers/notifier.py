@@ -152,7 +152,7 @@ def _secrets_of(settings: type[Settings]) -> dict[str, bool]:
 
 
 def _extra_of(hint: object) -> Mapping[str, Any]:
-    metas = (each for each in get_args(hint) if isinstance(each, msgspec.Meta))
+    metas = (argument for argument in get_args(hint) if isinstance(argument, msgspec.Meta))
     return {name: value for meta in metas for name, value in (meta.extra or {}).items()}
 
 
@@ -171,7 +171,7 @@ def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> 
     whole = [*_secret_texts(settings), *more]
     whole += [quote(each, safe="") for each in whole]
     parts = {part for each in whole for part in parts_of(each)}
-    for part in sorted((each for each in parts if len(each) >= _MIN_SECRET_LENGTH), key=len, reverse=True):
+    for part in sorted((part for part in parts if len(part) >= _MIN_SECRET_LENGTH), key=len, reverse=True):
         text = text.replace(part, MASK)
     # Receivers such as ntfy echo the message, and anybody who may read notifications sees the receipt.
     return mask_tokens(text, MASK)
@@ -220,7 +220,7 @@ def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
 @cache
 def notifiers() -> extensions.LoadedExtensions[Notifier]:
     """Return the built-in notifiers and those of extensions, by kind."""
-    own = {each.kind: each for each in extensions.in_package("canopsis.notifiers", "NOTIFIER", Notifier)}
+    own = {notifier.kind: notifier for notifier in extensions.in_package("canopsis.notifiers", "NOTIFIER", Notifier)}
     return extensions.load_entry_points(GROUP, Notifier, own, "kind")
 
 

@@ -66,13 +66,13 @@ def body_of(message: Message) -> bytes:
     own = {"notification_id": message.id, "rule": message.rule, "subject": webhook_subject_of(message)}
     folded = [
         {
-            "notification_id": each.notification_id,
-            "alarm_id": each.alarm_id,
-            "subject": webhook_subject_of(each),
-            "happened": each.happened,
-            **_alert_fields(each),
+            "notification_id": item.notification_id,
+            "alarm_id": item.alarm_id,
+            "subject": webhook_subject_of(item),
+            "happened": item.happened,
+            **_alert_fields(item),
         }
-        for each in message.folded
+        for item in message.folded
     ]
     more: dict[str, object] = {
         "people": message.people,

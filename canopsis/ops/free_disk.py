@@ -34,7 +34,7 @@ def disks(prefix: Prefix) -> Iterator[tuple[Path, int]]:
 def _database_paths(prefix: Prefix) -> list[Path]:
     """Return the ``dbPath`` from mongodb.conf, which may be outside the installation directory."""
     with suppress(OSError):
-        return [Path(each) for each in _DATA_PATH.findall(prefix.etc("mongodb.conf").read_text(errors="replace"))]
+        return [Path(path) for path in _DATA_PATH.findall(prefix.etc("mongodb.conf").read_text(errors="replace"))]
     return []
 
 

@@ -67,7 +67,7 @@ class HealthReport:
 def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for the ``wanted`` services that are not running on this host."""
     not_running = [program for program in programs if not program.ok and _service(program) in wanted]
-    down = [each for each in not_running if each.state not in _UP]
+    down = [program for program in not_running if program.state not in _UP]
     several = len({_service(each) for each in down}) > 1
     if several:
         names = ", ".join(each.program for each in down)

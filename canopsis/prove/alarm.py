@@ -112,4 +112,4 @@ class Alarm:
         )
 
 
-_COMPARED = tuple(each.name for each in fields(Alarm) if each.compare and each.name != "count")
+_COMPARED = tuple(field.name for field in fields(Alarm) if field.compare and field.name != "count")

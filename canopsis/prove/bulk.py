@@ -94,9 +94,9 @@ def complete(events: Sequence[Event], logged: Sequence[Fields]) -> list[Event]:
 
     An event that is marked ``optional`` is left out if the site never logged it.
     """
-    times = {str(each["_id"]): each["timestamp"] for each in logged}
+    times = {str(event["_id"]): event["timestamp"] for event in logged}
     stamped = [{"timestamp": times.get(event["event_id"]), **event} for event in events]
-    return [each for each in stamped if each["timestamp"] is not None or not each.get("optional")]
+    return [event for event in stamped if event["timestamp"] is not None or not event.get("optional")]
 
 
 def check_task(call: Caller, asked: BulkRequest) -> Differences:

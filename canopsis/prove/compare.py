@@ -50,12 +50,15 @@ def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Field
     """Check that each accepted event appears in the entity's event log exactly once and unchanged."""
     sent = {str(event["event_id"]): event for event in events}
     # Ignore events that the site generates itself, when it resolves an alarm or ends a snooze.
-    found = Counter(str(each["_id"]) for each in logged if each.get("author") != SYSTEM)
+    found = Counter(str(event["_id"]) for event in logged if event.get("author") != SYSTEM)
     lost = [f"{entity_id}: event {each} is not in the log" for each in sent if each not in found]
     doubled = [f"{entity_id}: event {each} is in the log {n} times" for each, n in found.items() if n > 1]
     wrong = [f"{entity_id}: event {each} in the log was never sent" for each in found if each not in sent]
     wrong += [
-        text for each in logged if each["_id"] in sent for text in _changed_fields(entity_id, sent[each["_id"]], each)
+        text
+        for event in logged
+        if event["_id"] in sent
+        for text in _changed_fields(entity_id, sent[event["_id"]], event)
     ]
     return Differences(len(lost), len(doubled), 0, len(wrong), (*lost, *doubled, *wrong)[:_LIMIT])
 
@@ -82,7 +85,7 @@ def compare_entity(
 
 def compare_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) -> Differences:
     """Check that the logged outcome of each operator action (applied or not) matches the model."""
-    actions = [each for each in logged if each["_id"] in model.counted and each["event_type"] in ACTION_HANDLERS]
+    actions = [event for event in logged if event["_id"] in model.counted and event["event_type"] in ACTION_HANDLERS]
     texts = [
         f"{entity_id}: outcome of event {action['_id']} is {action.get('outcome')!r}, it "
         f"{'changed' if action['_id'] in model.applied else 'did not change'} the alarm"

@@ -82,9 +82,9 @@ class Kill:
 
     def begin(self) -> bool:
         pid = pid_of(self.supervisor, self.program)
-        for each in tree_of(pid) if pid else ():
+        for member_pid in tree_of(pid) if pid else ():
             with suppress(ProcessLookupError):
-                os.kill(each, signal.SIGKILL)
+                os.kill(member_pid, signal.SIGKILL)
         return bool(pid)
 
     def end(self) -> None:

@@ -21,20 +21,20 @@ def row(found: Round) -> str:
 
 
 def _row(name: str, rounds: Sequence[Round], found: Differences) -> str:
-    events, retries = sum(each.events for each in rounds), sum(each.retries for each in rounds)
-    outage, seconds = max((each.outage for each in rounds), default=0.0), sum(each.seconds for each in rounds)
+    events, retries = sum(result.events for result in rounds), sum(result.retries for result in rounds)
+    outage, seconds = max((result.outage for result in rounds), default=0.0), sum(result.seconds for result in rounds)
     counts = f"{found.lost:>4}  {found.doubled:>7}  {found.disordered:>10}  {found.wrong:>5}"
     return f"{name:>5}  {events:>6}  {retries:>7}  {outage:>6.1f}  {counts}  {seconds:>7.1f}"
 
 
 def total(rounds: Sequence[Round], again: Differences) -> str:
     """Return the table's totals row. ``again`` holds the mismatches from the final recheck of all rounds."""
-    return _row("all", rounds, sum((each.differences for each in rounds), Differences()) + again)
+    return _row("all", rounds, sum((result.differences for result in rounds), Differences()) + again)
 
 
 def verdict(rounds: Sequence[Round], wrong: Sequence[str]) -> str:
     """Return the final message: the list of errors, or a confirmation that the test passed."""
-    events = sum(each.events for each in rounds)
+    events = sum(result.events for result in rounds)
     if wrong:
         return "\n".join(("what is wrong:", *(f"  {text}" for text in wrong)))
     return f"proved: {events} events in {len(rounds)} rounds, none lost, none counted twice, every step in its place"
@@ -44,7 +44,7 @@ def facts(rounds: Sequence[Round], again: Differences, wrong: Sequence[str], see
     return {
         "proved": not wrong,
         "seed": seed,
-        "rounds": [asdict(each) for each in rounds],
+        "rounds": [asdict(result) for result in rounds],
         "again": asdict(again),
         "wrong": list(wrong),
     }

@@ -184,7 +184,7 @@ class Sender:
                 self.tally.accepted[script].append(event)
                 self.tally.sent += 1
         if response.status < HTTPStatus.INTERNAL_SERVER_ERROR and response.status != HTTPStatus.TOO_MANY_REQUESTS:
-            refused = [each["event_id"] for each in events if each["event_id"] not in accepted_ids]
+            refused = [event["event_id"] for event in events if event["event_id"] not in accepted_ids]
             self.tally.refused += [f"event {each} was refused: {response.problem()}" for each in refused]
             return []
         if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:

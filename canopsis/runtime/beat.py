@@ -343,7 +343,7 @@ class BeatScheduler:
         while not self._stop.is_set():
             self._guard("the connection", self._publishing.idle)
             self.turn(time.monotonic())
-            self._stop.wait(min(1.0, *(max(0.0, each.due - time.monotonic()) for each in self._beatings)))
+            self._stop.wait(min(1.0, *(max(0.0, task.due - time.monotonic()) for task in self._beatings)))
         # Release here too: if ``end`` stopped waiting, the last run may have acquired a lease after it.
         self._release()
 

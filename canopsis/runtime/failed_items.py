@@ -60,7 +60,7 @@ class FailedItems:
         if len(ids) == 1:
             result = self.attempt(f"{noun} {ids[0]}", work, ids)
             return [] if result is None else [result]
-        if not any(f"{noun} {each}" in self._failures for each in ids):
+        if not any(f"{noun} {item_id}" in self._failures for item_id in ids):
             try:
                 return [work(ids)]
             except StoreError:
@@ -68,7 +68,7 @@ class FailedItems:
             except Exception as error:  # noqa: BLE001 - the attempts below report it
                 _LOG.debug("a batch failed, so it is split: %s", error)
         halves = ids[: len(ids) // 2], ids[len(ids) // 2 :]
-        return [each for half in halves if half for each in self.attempt_batch(noun, half, work)]
+        return [result for half in halves if half for result in self.attempt_batch(noun, half, work)]
 
     def names(self) -> list[str]:
         """Return the names of the objects whose processing failed recently, and discard older failures."""

@@ -148,9 +148,9 @@ class Process:
         timers = [BeatTask(engine, manifests[engine.name].timer_interval, measured=False) for engine in timed]
         threads = {f"{self._settings.process} beat": periodic, f"{self._settings.process} timers": timers}
         return [
-            BeatScheduler(self._db, BeatPublisher(self._settings.amqp, name), self._instance, self.counters, each)
-            for name, each in threads.items()
-            if each
+            BeatScheduler(self._db, BeatPublisher(self._settings.amqp, name), self._instance, self.counters, thread)
+            for name, thread in threads.items()
+            if thread
         ]
 
     def _facts(self) -> Document:

@@ -36,7 +36,9 @@ def checks_in(form: Mapping[str, str]) -> list[Raw]:
         raise InputError("cmd", form.get("cmd"), "submitcheck")
     if is_json(form):
         document = object_of(loads(form.get("jsondata", form.get("json", "")).encode()), "JSONDATA")
-        results = [object_of(each, "checkresults[]") for each in list_of(document.get("checkresults"), "checkresults")]
+        results = [
+            object_of(result, "checkresults[]") for result in list_of(document.get("checkresults"), "checkresults")
+        ]
     else:
         results = _xml_results(form.get("xmldata", form.get("xml", "")))
     return [*map(_check_of, results)]

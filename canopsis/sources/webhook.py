@@ -85,7 +85,7 @@ class Source:
 @cache
 def sources() -> extensions.LoadedExtensions[Source]:
     """Return the built-in and third-party webhook sources, by name."""
-    own = {each.kind: each for each in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
+    own = {source.kind: source for source in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
     reserved = {kind: source for kind, source in own.items() if kind not in _REPLACEABLE}
     loaded = extensions.load_entry_points(GROUP, Source, reserved, "kind")
     loaded.things = own | loaded.things

@@ -191,10 +191,10 @@ def read_oldest(
     items: list[T] = []
     done: list[Operation] = []
     with store_errors("reading the change feed"), find_entries(db, topic, now) as found:
-        for each in found:
-            batch = attempt(f"change feed entry {each['_id']}", decoder.decode, each.get("items", b""))
+        for entry in found:
+            batch = attempt(f"change feed entry {entry['_id']}", decoder.decode, entry.get("items", b""))
             items += if_skipped if batch is None else batch
-            done.append(Delete(each["_id"]))
+            done.append(Delete(entry["_id"]))
             if len(items) >= enough:
                 break
     return items, done

@@ -32,7 +32,10 @@ def evaluate(db: Store, metric: ComputedMetric, now: float) -> ComputedValue:
     """
     since, deadline = now - seconds_of(metric.window, "window"), monotonic() + TIME_LIMIT
     try:
-        values = {each.name: _values(db, metric, each, (since, now), deadline) for each in metric.inputs}
+        values = {
+            metric_input.name: _values(db, metric, metric_input, (since, now), deadline)
+            for metric_input in metric.inputs
+        }
     except TimeoutError:
         return metric.without_value(f"reading its inputs takes more than {TIME_LIMIT:g} s; use fewer metrics", now)
     except InputError:
@@ -49,7 +52,7 @@ def _values(
         entity_ids = (
             [entity_id_of(given.entity)] if given.entity else coverage.matching_entities(db, given.pattern, deadline)
         )
-        keys = [{"e": each, "m": given.metric} for each in entity_ids if each != metric.entity_id]
+        keys = [{"e": entity_id, "m": given.metric} for entity_id in entity_ids if entity_id != metric.entity_id]
         with_metric = [document["_id"]["e"] for document in db[metrics.NAMES].find({"_id": {"$in": keys}}, ["_id"])]
     if len(with_metric) > MAX_SERIES:
         raise NoValueError(f"{given.name} matches more than {MAX_SERIES} metrics; narrow its pattern")
@@ -69,7 +72,7 @@ def last_results(
     wanted = {} if metric_ids is None else {"_id": {"$in": list(metric_ids)}}
     with store_errors("reading computed metrics"):
         found = db[COLLECTION].find(wanted)
-        return decode_each("last result of", found, lambda each: msgspec.convert(each, ComputedValue), attempt)
+        return decode_each("last result of", found, lambda document: msgspec.convert(document, ComputedValue), attempt)
 
 
 def result_update(metric_id: str, result: ComputedValue) -> Operation:

@@ -51,7 +51,7 @@ class FactQuery(Query, frozen=True):
         return selection_of(self._facts())
 
     def _facts(self) -> list[tuple[str, str]]:
-        facts = [(name, each) for name in ("team", "owner", "parent") for each in getattr(self, name)]
+        facts = [(name, value) for name in ("team", "owner", "parent") for value in getattr(self, name)]
         return facts + [(f"{INFOS}.{name}", value) for name, value in self.infos]
 
 

@@ -129,7 +129,7 @@ def _hosts(db: Store, names: Sequence[str], scope: Scope | None) -> list[Host]:
 
 def _host(document: Document, active: Sequence[Document], *, ok: int, children: int) -> Host:
     facts = entities.own_facts(document)
-    own = next((each for each in active if not each.get("resource")), {})
+    own = next((alarm for alarm in active if not alarm.get("resource")), {})
     failing = [FailingService(x["entity_id"], x["resource"], x["state"]) for x in active if x.get("resource")]
     counts = Counter(STATES[each.state] for each in failing)
     counts[STATES[0]] = ok if facts.enabled else 0
@@ -140,7 +140,7 @@ def _host(document: Document, active: Sequence[Document], *, ok: int, children: 
         output=own.get("output", ""),
         services={state: counts[state] for state in STATES},
         failing=failing[:MAX_FAILING_SHOWN],
-        maintenance=any(each.get("maintenance") for each in active),
+        maintenance=any(alarm.get("maintenance") for alarm in active),
         enabled=facts.enabled,
         team=facts.team or "",
         parents=list(facts.parents),
@@ -180,6 +180,6 @@ def checks_of(db: Store, host: str, scope: Scope | None) -> list[tuple[Document,
     wanted = restrict_to_scope(_HOSTS, {"component": host, "type": {"$ne": "connector"}} | PRESENT, scope)
     with store_errors("reading entities"):
         found = list(db[entities.COLLECTION].find(wanted, {"habit": False, "imported": False}))
-    active = {each["entity_id"]: each for each in _active_alarms(db, [host], scope).get(host, [])}
-    pairs = [(each, active.get(each["_id"], {})) for each in found]
+    active = {alarm["entity_id"]: alarm for alarm in _active_alarms(db, [host], scope).get(host, [])}
+    pairs = [(document, active.get(document["_id"], {})) for document in found]
     return sorted(pairs, key=lambda x: (x[0]["type"] != "component", -WEIGHTS[x[1].get("state", 0)], x[0]["name"]))

@@ -33,15 +33,15 @@ def find_in_use(db: Store, now: float) -> list[InactiveContact]:
     if stored is None:
         return []
     by_kind = {kind.name: dict(parse_usable(kind, stored.of_kind[kind.name])) for kind in _REFERRING_KINDS}
-    completed = (structs.replace(each, used_by=find_dependents(each.id, by_kind, now)) for each in inactive)
-    return [each for each in completed if each.used_by]
+    completed = (structs.replace(contact, used_by=find_dependents(contact.id, by_kind, now)) for contact in inactive)
+    return [contact for contact in completed if contact.used_by]
 
 
 def _find(db: Store) -> list[InactiveContact]:
     with store_errors("reading contacts"):
         fields = ["id", "rule.name", "rule.user", rules.DELETED_USER]
         contacts = list(db[rules.COLLECTION].find({"kind": contact.KIND.name}, fields).sort("id"))
-        user_of = {each["id"]: each["rule"].get("user") or each["id"] for each in contacts}
+        user_of = {contact["id"]: contact["rule"].get("user") or contact["id"] for contact in contacts}
         accounts = db[users.COLLECTION].find({"_id": {"$in": list(user_of.values())}}, ["enabled"]) if contacts else ()
         is_enabled = {account["_id"]: account.get("enabled", True) for account in accounts}
 

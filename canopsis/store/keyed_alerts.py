@@ -37,7 +37,7 @@ class KeyedAlert(msgspec.Struct, frozen=True):
 def get_all(db: Store, alert_ids: Collection[str]) -> dict[str, KeyedAlert]:
     with store_errors("reading alerts"):
         found = list(db[COLLECTION].find({"_id": {"$in": list(alert_ids)}}))
-    return {each["_id"]: msgspec.json.decode(each["alert"], type=KeyedAlert) for each in found}
+    return {document["_id"]: msgspec.json.decode(document["alert"], type=KeyedAlert) for document in found}
 
 
 def put_all(db: Store, alerts: Mapping[str, KeyedAlert], now: float) -> None:
@@ -47,7 +47,7 @@ def put_all(db: Store, alerts: Mapping[str, KeyedAlert], now: float) -> None:
         return ReplaceOne({"_id": alert_id}, {"alert": msgspec.json.encode(alert), "expires": expires}, upsert=True)
 
     with store_errors("storing alerts"):
-        db[COLLECTION].bulk_write([replacement(*each) for each in alerts.items()], ordered=False)
+        db[COLLECTION].bulk_write([replacement(*pair) for pair in alerts.items()], ordered=False)
 
 
 def get_reports(db: Store, source: str, keys: Collection[str], struct: type[_T]) -> dict[str, _T]:

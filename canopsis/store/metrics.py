@@ -100,7 +100,7 @@ def names_after(db: Store, after: Document | None, limit: int) -> list[Document]
         found = db[NAMES].find(
             {"_id": {"$gt": after}} if after else {}, ["_id"], sort=[("_id", ASCENDING)], limit=limit
         )
-        return [each["_id"] for each in found]
+        return [document["_id"] for document in found]
 
 
 def without_values(db: Store, name_ids: Sequence[Document], since: float, now: float) -> list[Document]:

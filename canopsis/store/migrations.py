@@ -231,7 +231,9 @@ def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
         for index in (*declared, *ttl_indexes):
             changes += _ensure_index(db, name, index.document, existing)
         if name in RETIRED_INDEXES:
-            changes += [f"index {name}.{each} dropped" for each in indexes.drop(db, name, RETIRED_INDEXES[name])]
+            changes += [
+                f"index {name}.{index_name} dropped" for index_name in indexes.drop(db, name, RETIRED_INDEXES[name])
+            ]
     return changes
 
 

@@ -43,8 +43,8 @@ def check_rotas(db: Store, now: float, rota_ids: Collection[str] | None = None) 
         has_mail_server=rules.get(db, mail_server.KIND.name, mail_server.DEFAULT) is not None,
         absences=list(by_kind[absences.KIND.name].values()),
     )
-    rotas = [each for each in check.directory.rotas.values() if rota_ids is None or each.id in rota_ids]
-    findings = [finding for each in rotas for finding in check.check_rota(each, now)]
+    rotas = [rota for rota in check.directory.rotas.values() if rota_ids is None or rota.id in rota_ids]
+    findings = [finding for rota in rotas for finding in check.check_rota(rota, now)]
     for active_rule in build_rule_set(rule.KIND, stored.of_kind[rule.KIND.name], {}).rules:
         findings += [gap for gap in check.check_rule(active_rule, now) if rota_ids is None or gap.rota in rota_ids]
-    return sorted(findings, key=lambda each: (each.start, each.rota))
+    return sorted(findings, key=lambda finding: (finding.start, finding.rota))

@@ -74,7 +74,7 @@ def of_alarm(
     periods = [build_filter(entity_id=entity_ids, t=window(*period)) for period in related_periods(alarm)]
     found = _find(db, {"$or": periods}, MAX_PER_ALARM)
     # One deployment may name both a host and its business service. Show it once.
-    return list({(each.t, each.summary): each for each in found}.values())
+    return list({(change.t, change.summary): change for change in found}.values())
 
 
 def of_entities(
@@ -87,7 +87,7 @@ def of_entities(
 def _find(db: Store, wanted: Condition, limit: int) -> list[RecentChange]:
     with store_errors("reading changes"):
         found = db[COLLECTION].find(wanted, sort=[("t", DESCENDING), ("_id", DESCENDING)], limit=limit)
-        return [msgspec.convert(each, RecentChange) for each in found]
+        return [msgspec.convert(change, RecentChange) for change in found]
 
 
 def add(db: Store, changes: Sequence[RecentChange]) -> None:

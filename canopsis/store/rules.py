@@ -148,9 +148,9 @@ def page_of(db: Store, listed: Listing, condition: Document, paging: Paging) -> 
     """Return a page of the rules that match ``condition``, with their counters. Raises InputError, StoreError."""
     page = fetch(db, listed, condition, paging)
     with store_errors("reading rules"):
-        names = [each["_id"] for each in page.data]
+        names = [document["_id"] for document in page.data]
         counts = {document["_id"]: document for document in db[COUNTS].find({"_id": {"$in": names}})}
-    return replace(page, data=[_to_api(each, counts.get(each["_id"])) for each in page.data])
+    return replace(page, data=[_to_api(document, counts.get(document["_id"])) for document in page.data])
 
 
 def get(db: Store, kind: str, rule_id: str) -> Document | None:
@@ -164,14 +164,14 @@ def get_all(db: Store, kind: str, rule_ids: Collection[str]) -> dict[str, Docume
     """Return the stored rules among ``rule_ids``, by id, without their counters. Raises StoreError."""
     with store_errors("reading rules"):
         found = db[COLLECTION].find(_id_filter(kind, rule_ids))
-        return {each["id"]: _to_api(each, None) for each in found}
+        return {document["id"]: _to_api(document, None) for document in found}
 
 
 def saved_times(db: Store, kind: str) -> dict[str, float]:
     """Return the Unix time at which each rule of ``kind`` was last saved, by id. Raises StoreError."""
     with store_errors("reading rules"):
         found = db[COLLECTION].find({"kind": kind}, ["id", "updated"])
-        return {each["id"]: each["updated"].timestamp() for each in found}
+        return {document["id"]: document["updated"].timestamp() for document in found}
 
 
 def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> dict[str, Document]:
@@ -258,7 +258,7 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[OldAndN
 
     def replace(session: ClientSession) -> Document | None:
         done.clear()
-        keys = [_key(kind, each.document["id"]) for each in changes]
+        keys = [_key(kind, change.document["id"]) for change in changes]
         there = {document["_id"]: document for document in db[COLLECTION].find({"_id": {"$in": keys}}, session=session)}
         _keep_past(db, there.values(), changes[0].at, session)
         writes = []
@@ -295,10 +295,10 @@ def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
 def _keep_past(db: Store, replaced: Iterable[Document], at: datetime, session: ClientSession) -> None:
     """Archive the maintenance windows that are replaced or deleted at time ``at``, if they have already started."""
     past = [
-        {name: each[name] for name in ("kind", "rule", "created", "since") if name in each}
-        | {"ends": min(each["ends"], at.timestamp())}
-        for each in replaced
-        if "ends" in each and "unusable" not in each and each["rule"].get("start", at) <= at
+        {name: document[name] for name in ("kind", "rule", "created", "since") if name in document}
+        | {"ends": min(document["ends"], at.timestamp())}
+        for document in replaced
+        if "ends" in document and "unusable" not in document and document["rule"].get("start", at) <= at
     ]
     if past:
         db[PAST].insert_many(past, session=session)

@@ -120,13 +120,13 @@ def find_candidates(db: Store, now: float) -> list[Candidate]:
         found = db[alarms.COLLECTION].find(wanted, fields, hint="by_state_and_created", batch_size=_BATCH_SIZE)
         return [
             Candidate(
-                each["_id"],
-                str(each.get("entity_id")),
-                each["created"],
-                str(each.get("cause_id") or ""),
-                _alerts_needing_page(each),
+                document["_id"],
+                str(document.get("entity_id")),
+                document["created"],
+                str(document.get("cause_id") or ""),
+                _alerts_needing_page(document),
             )
-            for each in found
+            for document in found
         ]
 
 
@@ -160,7 +160,7 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> LastDeliveri
     outbox = db[notifications.COLLECTION]
     with store_errors("reading notifications"):
         groups = list(outbox.aggregate(stages, hint="by_entity"))
-        digest_ids = sorted({each["_id"]["digest"] for each in groups if each["_id"].get("digest")})
+        digest_ids = sorted({group["_id"]["digest"] for group in groups if group["_id"].get("digest")})
         digests = outbox.find({"_id": {"$in": digest_ids}}, ["sent"]) if digest_ids else ()
         digest_sent_at = {digest["_id"]: digest["sent"] for digest in digests if "sent" in digest}
 
@@ -177,7 +177,9 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> LastDeliveri
 def read_stored_alarms(db: Store, attempt: Attempt = skip_nothing) -> dict[str, StoredAlarm]:
     with store_errors("reading the safety check"):
         found = db[COLLECTION].find(batch_size=_BATCH_SIZE)
-        return decode_each("safety check entry", found, lambda each: msgspec.convert(each, StoredAlarm), attempt)
+        return decode_each(
+            "safety check entry", found, lambda document: msgspec.convert(document, StoredAlarm), attempt
+        )
 
 
 def read_progress(db: Store) -> CheckProgress:

@@ -47,7 +47,7 @@ def read_past_alarms(db: Store, since: float, now: float, fields: Collection[str
     with store_errors("reading alarms"):
         cursor = db[alarms.COLLECTION].find(wanted, shown, batch_size=_BATCH_SIZE)
         newest = cursor.sort("created", DESCENDING).limit(MAX_ALARMS)
-        found = [past_alarm(each, pages.get(each["_id"], 0), now) for each in newest]
+        found = [past_alarm(document, pages.get(document["_id"], 0), now) for document in newest]
     return AlarmPast(found, found[-1].opened if len(found) == MAX_ALARMS else since)
 
 
@@ -57,16 +57,16 @@ def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
         {"$group": {"_id": "$alarm_id", "pages": {"$sum": 1}}},
     ]
     with store_errors("reading notifications"):
-        return {each["_id"]: each["pages"] for each in db[notifications.COLLECTION].aggregate(stages)}
+        return {row["_id"]: row["pages"] for row in db[notifications.COLLECTION].aggregate(stages)}
 
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
     """Map each host name to the names of its parent hosts. Unknown hosts are left out. Raises StoreError."""
     found = entities.by_ids(db, [id_of(host) for host in hosts])
     return {
-        names_in(entity_id)[1]: [names_in(parent)[1] for parent in each.get("parents", ())]
-        for entity_id, each in found.items()
-        if not each.get("deleted")
+        names_in(entity_id)[1]: [names_in(parent)[1] for parent in entity.get("parents", ())]
+        for entity_id, entity in found.items()
+        if not entity.get("deleted")
     }
 
 

@@ -19,7 +19,7 @@ def find_teams(db: Store, scope: Scope) -> list[team.Team]:
     """Return the teams in a scope that have a rota. Raises StoreError."""
     stored = rules.read_if_changed(db, [team.KIND.name], {})
     teams = parse_usable(team.KIND, stored.of_kind[team.KIND.name] if stored else ())
-    return [each for team_id, each in teams if each.rota and covers(scope, _scope_of(team_id))]
+    return [team for team_id, team in teams if team.rota and covers(scope, _scope_of(team_id))]
 
 
 def _scope_of(team_id: str) -> Scope:
@@ -30,6 +30,6 @@ def listing(db: Store, query: rules.RuleQuery) -> Page:
     """Return a page of the rotas in the query's scope. Raises InputError, StoreError."""
     if query.paging.within is None:
         return rules.listing(db, rota.KIND.name, query)
-    rota_ids = [each.rota for each in find_teams(db, query.paging.within)]
+    rota_ids = [team.rota for team in find_teams(db, query.paging.within)]
     unscoped = structs.replace(query, paging=replace(query.paging, within=None))
     return rules.listing(db, rota.KIND.name, unscoped, rota_ids)

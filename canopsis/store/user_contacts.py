@@ -30,7 +30,7 @@ def of_user(db: Store, user: str) -> list[Document]:
 def find_own(db: Store, user: str) -> Document | None:
     """Return the contact that is linked to a user, or else an unlinked one with their name as id. Raises StoreError."""
     if linked := of_user(db, user):
-        return min(linked, key=lambda each: (each["id"] != user, each["id"]))
+        return min(linked, key=lambda contact: (contact["id"] != user, contact["id"]))
     namesake = rules.get(db, contact.KIND.name, user)
     return None if namesake is None or namesake.get("user") else namesake
 
@@ -44,7 +44,7 @@ def follow(db: Store, user: str, before: Person, after: Person) -> None:
             new["name"] = after.name
         # A removed or invalid address leaves the old one in place: an extra message is better than a missed one.
         if ADDRESS.fullmatch(after.mail):
-            new["to"] = [after.mail if each == before.mail else each for each in old["to"]]
+            new["to"] = [after.mail if address == before.mail else address for address in old["to"]]
             if channels := old.get("channels"):
                 new["channels"] = [
                     channel | {"to": after.mail} if channel["to"] == before.mail else channel for channel in channels

@@ -90,7 +90,7 @@ def end_own(call: Call) -> Response:
 
 def _page(call: Call, query: SessionQuery) -> Response:
     page = call.ask(sessions.listing, query)
-    return page_of(page, [each | {"current": each["id"] == _current_session_id(call)} for each in page.data])
+    return page_of(page, [session | {"current": session["id"] == _current_session_id(call)} for session in page.data])
 
 
 def _end(call: Call, user: str | None) -> Response:

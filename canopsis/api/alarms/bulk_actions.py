@@ -210,8 +210,10 @@ def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection)
     known = {
         summary.id: summary for summary in call.ask(alarms.summaries_by_ids, ids) if call.reaches(summary.entity_id)
     }
-    found = members.expand_with_followers(call, [known[each] for each in ids if each in known], rejection_reason)
-    return [each.id for each in found] + [each for each in ids if each not in known]
+    found = members.expand_with_followers(
+        call, [known[alarm_id] for alarm_id in ids if alarm_id in known], rejection_reason
+    )
+    return [alarm.id for alarm in found] + [alarm_id for alarm_id in ids if alarm_id not in known]
 
 
 def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
@@ -268,9 +270,9 @@ class _TaskPublisher:
 def _task_progress(call: Call, task: Document) -> Task:
     refused = convert(task["refused"], list[Refused])
     ids = {alarm_id: tasks.event_id(task["_id"], number) for number, alarm_id in enumerate(task["alarm_ids"])}
-    sent = [ids[each] for each in ids.keys() - {each.alarm_id for each in refused}]
+    sent = [ids[alarm_id] for alarm_id in ids.keys() - {rejection.alarm_id for rejection in refused}]
     outcomes = call.ask(event_log.outcomes, sent, task["created"].timestamp())
-    failures = [ActionFailure(each.alarm_id, "", each.reason) for each in refused]
+    failures = [ActionFailure(rejection.alarm_id, "", rejection.reason) for rejection in refused]
     failures += [
         ActionFailure(alarm_id, event_id, outcomes[event_id])
         for alarm_id, event_id in ids.items()

@@ -99,7 +99,7 @@ def declare(resource: Resource, thing: ItemLookup) -> None:
     def escalate(call: Call) -> Response:
         alarm = _find_open_alarm(call, thing)
         stored = call.ask(notices.of_alarms, [alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
-        rules = {each.rule.id: each for each in call.site.rules.current(rule.KIND, call, fresh=True).rules}
+        rules = {loaded.rule.id: loaded for loaded in call.site.rules.current(rule.KIND, call, fresh=True).rules}
         return _pass_on(call, "escalate", alarm=alarm, addresses=find_next_step(alarm.id, stored, rules))
 
     summary = "Open a critical alarm, and page somebody about it."
@@ -194,13 +194,13 @@ def _predict(call: Call, paged_alarm_id: str, *, addresses: Sequence[str], owner
     fallback = {} if audience.counting else site.audience(site.fallback, (), call.now).destinations
     destinations = audience.destinations | fallback
     if not destinations:
-        reason = "; ".join(each.text for each in audience.missing) or "there is no further escalation step"
+        reason = "; ".join(obstacle.text for obstacle in audience.missing) or "there is no further escalation step"
         raise RequestError(409, f"Nobody was paged: {reason}, and no fallback is available. Page somebody else.")
     return AcceptedPage(
         alarm_id=paged_alarm_id,
         display_name=display_name(paged_alarm_id),
         event_id=call.backend.new_id(),
         recipients=list(dict.fromkeys(mask_addresses(destination.label) for destination in destinations.values())),
-        missing=[verdict_at(rule.BY_HAND, call.now, each) for each in audience.missing],
+        missing=[verdict_at(rule.BY_HAND, call.now, obstacle) for obstacle in audience.missing],
         is_fallback=bool(fallback),
     )

@@ -94,12 +94,14 @@ def _rejection_reason(call: Call, alarm: Alarm, receiver: str) -> str:
         return "it is resolved"
     if numbers := [ticket.number for ticket in alarm.tickets if ticket.system == receiver and ticket.number]:
         return f"it has the ticket {numbers[-1]} there"
-    if any(each.rule == BY_HAND and each.was_sent_to(receiver) for each in call.ask(notices.of_alarms, [alarm.id])):
+    if any(
+        notice.rule == BY_HAND and notice.was_sent_to(receiver) for notice in call.ask(notices.of_alarms, [alarm.id])
+    ):
         return "it was sent before; its notification shows the result, and can be retried if it failed"
     return ""
 
 
 def _list_trackers(call: Call) -> list[TrackingReceiver]:
-    kinds = {kind for kind, each in notifiers().things.items() if each.tracks}
-    stored = sorted((each["id"], each["notifier"]) for each in stored_rules(call, KIND.name)[KIND.name])
+    kinds = {kind for kind, notifier in notifiers().things.items() if notifier.tracks}
+    stored = sorted((receiver["id"], receiver["notifier"]) for receiver in stored_rules(call, KIND.name)[KIND.name])
     return [TrackingReceiver(name, kind) for name, kind in stored if kind in kinds]

@@ -127,8 +127,10 @@ def identify(providers: Sequence[Provider], request: Request) -> Identity:
         found = provider.identify(request)
         if found is not None:
             return found
-    challenges = ", ".join(each.challenge for each in providers if each.challenge)
-    raise unauthorized(f"authentication is required: {', or '.join(each.login_hint for each in providers)}", challenges)
+    challenges = ", ".join(provider.challenge for provider in providers if provider.challenge)
+    raise unauthorized(
+        f"authentication is required: {', or '.join(provider.login_hint for provider in providers)}", challenges
+    )
 
 
 def identity_of_user(user: User, via: Via, session: str = "") -> Identity | None:

@@ -160,5 +160,5 @@ def _members(database: Database, text: str) -> Members | InputError:
 
 def _union(found: Sequence[Scope | None]) -> Scope | None:
     """Return all entities that any of the roles' scopes covers, or None if one of them covers every entity."""
-    sides = [each.sides[0] for each in found if each is not None]
+    sides = [scope.sides[0] for scope in found if scope is not None]
     return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None

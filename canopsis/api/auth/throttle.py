@@ -33,7 +33,7 @@ class Throttle:
         found = self._ask(login_attempts.find, [*keys, known])
         if known in found:
             del keys[1:]
-        longest = max((found.get(key, ThrottleState()) for key in keys), key=lambda each: each.wait)
+        longest = max((found.get(key, ThrottleState()) for key in keys), key=lambda state: state.wait)
         if longest.wait > 0:
             raise _too_many_attempts(longest)
 

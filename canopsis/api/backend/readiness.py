@@ -139,8 +139,8 @@ class Readiness:
         stored, instances, database_error = self._ask_database()
         if self._chain and not database_error:
             # The runner can be turned on or off without a restart of the web server.
-            chain = [each for each in chain if each.name != RUNNER]
-            chain += [each for each in self._stored_chain() if each.name == RUNNER]
+            chain = [process for process in chain if process.name != RUNNER]
+            chain += [process for process in self._stored_chain() if process.name == RUNNER]
         errors = {"rabbitmq-server": broker_error, "mongodb": database_error}
         shown = [
             _merge(server, errors[server.name], look if server.name == "rabbitmq-server" else None)
@@ -229,9 +229,9 @@ class Readiness:
         reasons = []
         for process in consumers:
             own = [instance for instance in instances if instance.process == process.name]
-            is_running = any(each.running for each in own)
+            is_running = any(instance.running for instance in own)
             # This does not depend on earlier requests, which another process of the web server may have served.
-            silent_for = min((each.age for each in own), default=0.0)
+            silent_for = min((instance.age for instance in own), default=0.0)
             if INPUT_QUEUE in process.queues:
                 entry = self._watch.see(INPUT_QUEUE, self._backend.broker.depth(INPUT_QUEUE), self._clock())
                 idle_for = self._idle_for(process.name, is_working=is_running and not health.is_unread(entry))
@@ -264,7 +264,7 @@ def instance_of(document: Mapping[str, object]) -> Instance:
         bool(found.get("ended")),
         dict(found.get("beats") or {}),
         float(found.get("waited") or 0.0),
-        {engine: health.SkippedItems(**each) for engine, each in found.get("skipped", {}).items()},
+        {engine: health.SkippedItems(**skipped) for engine, skipped in found.get("skipped", {}).items()},
         tuple(found.get("engines") or ()),
     )
 

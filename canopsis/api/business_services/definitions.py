@@ -45,13 +45,13 @@ _STATE_FIELDS = (
 
 
 def _with_states(call: Call, stored: Sequence[Document]) -> list[Document]:
-    found = call.ask(states.current, [each["id"] for each in stored], call.now)
+    found = call.ask(states.current, [document["id"] for document in stored], call.now)
     shown = []
-    for each in stored:
-        state = found.get(each["id"])
+    for document in stored:
+        state = found.get(document["id"])
         health = state and _within_scope(state.health, call.scope)
         now = {"state": state.health.state, "since": state.since, "health": health} if state else {}
-        shown.append(each | {"state": None, "since": None, "health": None} | now)
+        shown.append(document | {"state": None, "since": None, "health": None} | now)
     return shown
 
 
@@ -69,7 +69,7 @@ def _children(document: Mapping[str, Any] | None) -> list[str]:
         if isinstance(members, list)
         else ()
     )
-    return [each for each in named if isinstance(each, str) and each]
+    return [service_id for service_id in named if isinstance(service_id, str) and service_id]
 
 
 def _cycle_error(path: Sequence[str]) -> InputError:
@@ -83,22 +83,22 @@ def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
 
     Stored business services are not considered.
     """
-    children = {str(each.get("id")): _children(each) for each in items}
+    children = {str(item.get("id")): _children(item) for item in items}
     with_cycle = children.keys() - nesting_depths(children).keys()
     paths = (find_cycle(name, lambda each: children.get(each, ())) for name in with_cycle)
     return {path[0]: _cycle_error(path) for path in paths if path}
 
 
 def _depths(items: Sequence[Mapping[str, Any]]) -> dict[str, int]:
-    return nesting_depths({str(each.get("id")): _children(each) for each in items})
+    return nesting_depths({str(item.get("id")): _children(item) for item in items})
 
 
 def _parents(call: Call) -> dict[str, list[str]]:
     """Map each business service's id to the ids of those that directly contain it. Raises StoreError."""
     parents: dict[str, list[str]] = {}
-    for each in stored_rules(call, KIND.name)[KIND.name]:
-        for child in _children(each):
-            parents.setdefault(child, []).append(each["id"])
+    for document in stored_rules(call, KIND.name)[KIND.name]:
+        for child in _children(document):
+            parents.setdefault(child, []).append(document["id"])
     return parents
 
 
@@ -191,9 +191,9 @@ def parse_definition(stored: Document) -> BusinessService:
 def load(call: Call, service_ids: Collection[str]) -> list[BusinessService]:
     """Return the definitions with these ids, whatever the caller's scope. Raises StoreError."""
     return [
-        parse_definition(each)
-        for each in call.ask(rules.get_all, KIND.name, service_ids).values()
-        if "unusable" not in each
+        parse_definition(document)
+        for document in call.ask(rules.get_all, KIND.name, service_ids).values()
+        if "unusable" not in document
     ]
 
 
@@ -202,6 +202,6 @@ def with_descendants(call: Call, services: Iterable[BusinessService]) -> list[Bu
     found: dict[str, BusinessService] = {}
     level = list(services)
     while level:
-        found |= {each.id: each for each in level}
-        level = load(call, {child for each in level for child in each.children()} - found.keys())
+        found |= {service.id: service for service in level}
+        level = load(call, {child for service in level for child in service.children()} - found.keys())
     return list(found.values())

@@ -139,7 +139,7 @@ def report(call: Call) -> Response:
     pieces = list(past.pieces(frame.measured))
     found = [(int(totals_of(outage, frame.measured).down), outage) for outage in outages(pieces)]
     counted = [(seconds, each) for seconds, each in found if seconds]
-    longest = sorted(counted, key=lambda each: -each[0])[:MAX_OUTAGES]
+    longest = sorted(counted, key=lambda pair: -pair[0])[:MAX_OUTAGES]
     outages_deleted = service is None and _is_past_retention(call, service_id, frame.measured.start)
     if outages_deleted:
         [totals] = call.ask(sums.measure, [(service_id, frame.measured)], {service_id: versions}, call.now)
@@ -227,7 +227,7 @@ def _describe_periods(
     began = {pieces[0].start: past.transition_at(pieces[0].start).start for _, pieces in found}
     healths = call.ask(history.health_at_starts, service_id, began.values()) if with_causes else {}
     described = []
-    for seconds, pieces in sorted(found, key=lambda each: each[1][0].start):
+    for seconds, pieces in sorted(found, key=lambda pair: pair[1][0].start):
         health = healths.get(began[pieces[0].start])
         causes = [member for member in health.members if member.is_cause] if health else []
         described.append(Outage(int(pieces[0].start), int(pieces[-1].stop), seconds, causes))

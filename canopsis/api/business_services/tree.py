@@ -124,7 +124,7 @@ def evaluate(call: Call, services: Iterable[BusinessService]) -> LiveGraph:
 def _live_level(call: Call, service: BusinessService, limit: int) -> TreeLevel:
     graph, open_alarms = evaluate(call, [service])
     node = graph.nodes[service.id]
-    children = {each.id: each.label for each in definitions.load(call, service.children())}
+    children = {child.id: child.label for child in definitions.load(call, service.children())}
     healthy = [(key, link, status) for key, link, status in graph.entities_of(node) if key not in node.failing]
     for link in graph.child_links:
         name = link.member.business_service
@@ -135,7 +135,7 @@ def _live_level(call: Call, service: BusinessService, limit: int) -> TreeLevel:
 
     readable = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     listed = []
-    for key, link, status in nsmallest(limit, [*failing, *healthy], key=lambda each: _order(node, each[0], each[2])):
+    for key, link, status in nsmallest(limit, [*failing, *healthy], key=lambda pair: _order(node, pair[0], pair[2])):
         alarm = open_alarms.get(key, {})
         if not status.state or not _holds(readable, alarm.get("entity_id", key)):
             alarm = {}

@@ -87,7 +87,7 @@ def groups(call: Call) -> Response:
     for alert in _matching_alerts(call):
         found.setdefault(alert.labels["alertname"], []).append(alert)
     receiver = {"name": RECEIVER}
-    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": each} for name, each in found.items()]
+    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": value} for name, value in found.items()]
     return bare(shown)
 
 
@@ -107,7 +107,7 @@ def status(call: Call) -> Response:
 
 def _matching_alerts(call: Call) -> Iterator[Alert]:
     query: AlertsQuery = call.query
-    wanted = [read(each) for each in query.filter or ()]
+    wanted = [read(matcher) for matcher in query.filter or ()]
     if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
     for alarm, singles in firing_alarms(call, wanted):

@@ -62,7 +62,7 @@ def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
         if len(group) == 1 and group[0].field == "_id" and group[0].cond.type in _EQUALITY_OPERATORS:
             names += _split_ids(group[0].cond.value)
         elif group:
-            others.append({"$and": [_clause(each) for each in group]})
+            others.append({"$and": [_clause(condition) for condition in group]})
     return {
         "hosts": [host for host, service in names if service is None],
         "entities": [id_of(host, service) for host, service in names if service is not None],
@@ -73,10 +73,10 @@ def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
 def _split_ids(given: object) -> list[tuple[str, str | None]]:
     """Split ``HOST`` or ``SERVICE/HOST`` ids into (host, service) pairs. Only the service may contain slashes."""
     found = []
-    for each in given if isinstance(given, list) else [given]:
-        service, slash, host = each.rpartition("/") if isinstance(each, str) else ("", "", "")
+    for text in given if isinstance(given, list) else [given]:
+        service, slash, host = text.rpartition("/") if isinstance(text, str) else ("", "", "")
         if not name_of(host) or (slash and not name_of(service)):
-            raise InputError("entity_pattern._id", each, "HOST or SERVICE/HOST")
+            raise InputError("entity_pattern._id", text, "HOST or SERVICE/HOST")
         found.append((name_of(host), name_of(service) or None))
     return found
 
@@ -88,7 +88,9 @@ def _clause(condition: FieldCondition) -> Pattern:
     if kind not in (_EQUALITY_OPERATORS if field == "_id" else _OPERATORS):
         allowed = "eq, neq, is_one_of, is_not_one_of" if field == "_id" else ", ".join([*_OPERATORS, *_NEGATIONS])
         raise InputError.unknown(f"entity_pattern.{field}", kind, allowed)
-    test = {"$in": [id_of(*each) for each in _split_ids(value)]} if field == "_id" else _OPERATORS[kind](value)
+    test = (
+        {"$in": [id_of(*entity_id) for entity_id in _split_ids(value)]} if field == "_id" else _OPERATORS[kind](value)
+    )
     if field == "name":
         return {"$or": [{"resource": test}, {"resource": None, "component": test}]}
     if info := _INFOS.fullmatch(field):

@@ -86,7 +86,7 @@ class Matcher(msgspec.Struct, frozen=True, rename="camel"):
             return [self.value]
         grouped = _GROUPED.fullmatch(self.value)
         inner = self.value if grouped is None else grouped[1] or grouped[2] or ""
-        return [_unescape(each) for each in re.findall(_LITERAL, inner)] if _LITERALS.fullmatch(inner) else None
+        return [_unescape(literal) for literal in re.findall(_LITERAL, inner)] if _LITERALS.fullmatch(inner) else None
 
 
 def one_of(name: str, values: Sequence[str]) -> Matcher:

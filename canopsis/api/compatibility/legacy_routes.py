@@ -160,7 +160,7 @@ class RecordType:
 
     def page(self, call: Call, given: Conditions, start: int, limit: int) -> Response:
         """Return a page of the records that match the field conditions. Raises InputError, StoreError."""
-        fields = given if isinstance(given, dict) else {each.property: each.value for each in given}
+        fields = given if isinstance(given, dict) else {criterion.property: criterion.value for criterion in given}
         wanted = self.convert_filter(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
         query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.scope)
         query = msgspec.structs.replace(query, paging=replace(query.paging, can_resume=False))
@@ -169,8 +169,8 @@ class RecordType:
 
 
 def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
-    known = call.ask(entities.by_ids, [each["_id"]["e"] for each in found])
-    return [legacy_formats.metric(each, known) for each in found]
+    known = call.ask(entities.by_ids, [document["_id"]["e"] for document in found])
+    return [legacy_formats.metric(document, known) for document in found]
 
 
 def _metric_filter(given: dict[str, Any]) -> dict[str, Any]:
@@ -185,13 +185,13 @@ def _entities(kind: str) -> RecordType:
         "entities",
         EntityQuery,
         entities.listing,
-        lambda _call, found: [legacy_formats.entity(each) for each in found],
+        lambda _call, found: [legacy_formats.entity(document) for document in found],
         lambda given: given | {"type": kind},
     )
 
 
 EVENTS = RecordType(
-    "events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(each) for each in found]
+    "events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(document) for document in found]
 )
 RECORDS = {"/rest/events": EVENTS, "/rest/events/event": EVENTS, "/rest/events_log/event": EVENTS}
 CONTEXT = {f"/context/{name}": _entities(name) for name in get_args(EntityType)}

@@ -142,7 +142,7 @@ def comment(call: Call, window_id: str, sent: JsonObject) -> None:
     if found is None:
         raise RequestError(404, f"there is no maintenance window {shorten(window_id)}; check the id")
     message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), found.get("comments", [])
-    if message and all(each["message"] != message for each in comments):
+    if message and all(comment["message"] != message for comment in comments):
         added = {"author": found.get("requested_by", call.user), "message": message, "t": call.now}
         reason = {"reason": _text(message)} if found.get("reason", REASON) == REASON else {}
         windows.save(

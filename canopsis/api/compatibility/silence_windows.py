@@ -126,7 +126,7 @@ def silence_of(window: Document, now: float) -> Silence:
     period = None if "unusable" in window else schedule_of(window).next(now)
     state: State = "expired" if period is None else "active" if period.start <= now else "pending"
     start, stop = period or _expired_times(window, updated, now)
-    start_text, stop_text = (time_text(min(max(each, 0.0), LATEST)) for each in (start, stop))
+    start_text, stop_text = (time_text(min(max(moment, 0.0), LATEST)) for moment in (start, stop))
     description = window.get("requested_by", ""), window.get("reason") or window.get("description", "")
     return Silence(
         window["id"], matchers_of(window), start_text, stop_text, time_text(updated), *description, SilenceStatus(state)

@@ -71,10 +71,10 @@ def declare(resource: Resource) -> None:
 
 
 def _list_silences(call: Call) -> Response:
-    wanted = [read(each) for each in call.query.filter or ()]
+    wanted = [read(matcher) for matcher in call.query.filter or ()]
     stored = call.ask(current, call.now - EXPIRED_RETENTION, windows.scope_of(call, "read"), call.weigh)
-    shown = (silence_of(each, call.now) for each in stored)
-    found = [each for each in shown if all(_matches_filter(each.matchers, one) for one in wanted)]
+    shown = (silence_of(window, call.now) for window in stored)
+    found = [silence for silence in shown if all(_matches_filter(silence.matchers, one) for one in wanted)]
     return bare([*found, *snoozes.silences(call, wanted).values()])
 
 

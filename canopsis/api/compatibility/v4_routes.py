@@ -64,7 +64,7 @@ def send(call: Call) -> Response:
     if validated.taken:
         event_intake.send(validated, call.backend, scaled)
     errors = [result for result in validated.results if result["status"] == "refused"]
-    sent = [msgspec.Raw(encode(each.raw)) for each in validated.taken]
+    sent = [msgspec.Raw(encode(accepted.raw)) for accepted in validated.taken]
     failed = [msgspec.Raw(encode(given[int(str(error["index"]))])) for error in errors]
     return bare({"sent_events": sent, "failed_events": failed, "retry_events": [], "errors": errors})
 
@@ -142,7 +142,7 @@ def _run_one(call: Call, operation: pbehaviors.PbehaviorOperation, sent: object)
 def _run_each(call: Call, operation: pbehaviors.PbehaviorOperation) -> Response:
     sent = _parse_body(call)
     items = sent if isinstance(sent, list) else [sent]
-    response = bare([pbehaviors.attempt(call, operation, each) for each in items])
+    response = bare([pbehaviors.attempt(call, operation, item) for item in items])
     response.status_code = 207
     return response
 

@@ -25,8 +25,8 @@ _Result = Annotated[ComputedValue | None, msgspec.Meta(description="The last eva
 
 
 def _with_results(call: Call, stored: Sequence[Document]) -> list[Document]:
-    results = call.ask(computed_metrics.last_results, [each["id"] for each in stored])
-    return [each | {"result": results.get(each["id"])} for each in stored]
+    results = call.ask(computed_metrics.last_results, [metric["id"] for metric in stored])
+    return [metric | {"result": results.get(metric["id"])} for metric in stored]
 
 
 _BASE_CRUD = crud_of(KIND)

@@ -75,11 +75,11 @@ class Planner:
         by_kind = _by_kind(wanted)
 
         def writes(kind: str, only: Collection[str] | None) -> Iterator[PlanStep]:
-            items = [each for each in by_kind[kind] if only is None or each.id in only]
+            items = [item for item in by_kind[kind] if only is None or item.id in only]
             return self._plan_writes(sections()[kind], items)
 
         def deletions(kind: str, _only: Collection[str] | None) -> Iterator[PlanStep]:
-            return self._plan_deletions(sections()[kind], {each.id for each in by_kind[kind]})
+            return self._plan_deletions(sections()[kind], {item.id for item in by_kind[kind]})
 
         self.steps = list(_in_order(list(by_kind), writes))
         # Delete in reverse order, so that rules are deleted before the items that they refer to.
@@ -124,13 +124,13 @@ class Planner:
             return self._authorize(section, "PUT")
 
     def _plan_writes(self, section: Section, items: Sequence[Item]) -> Iterator[PlanStep]:
-        counts = Counter(each.id for each in items)
+        counts = Counter(item.id for item in items)
         stored = self._planned_items(section.name, list(counts))
         obstacles = section.obstacles(self._call, [key for key in counts if key not in stored])
         obstacles |= {key: str(error) for key, error in section.crud.conflicts([x.fields for x in items]).items()}
         obstacles |= {key: f"it is given {count} times: keep one" for key, count in counts.items() if count > 1}
-        depths = section.crud.depths([each.fields for each in items])
-        for item in sorted({each.id: each for each in items}.values(), key=lambda each: depths.get(each.id, 0)):
+        depths = section.crud.depths([item.fields for item in items])
+        for item in sorted({item.id: item for item in items}.values(), key=lambda item: depths.get(item.id, 0)):
             try:
                 self._authorize_read(section)
                 if item.id in obstacles:
@@ -187,7 +187,7 @@ class Planner:
         to_delete = others if self._wanted.prune_windows else section.prunable_ids(self._call, others)
         self._spared += len(others - to_delete)
         depths = section.crud.depths([stored[key] for key in to_delete])
-        for key in sorted(to_delete, key=lambda each: (-depths.get(each, 0), each)):
+        for key in sorted(to_delete, key=lambda item: (-depths.get(item, 0), item)):
             shown = section.crud.masked(stored[key])
             try:
                 section.crud.allow(self._authorize(section, "DELETE"), None, shown)
@@ -248,4 +248,4 @@ def _changed_fields(section: Section, before: Document, after: Document) -> list
         for difference in differences({**defaults, **shown(before)}, {**defaults, **shown(after)})
     }
     real = differences({**defaults, **before}, {**defaults, **after})
-    return [visible.get(each.field) or Difference(each.field, secret=True) for each in real]
+    return [visible.get(difference.field) or Difference(difference.field, secret=True) for difference in real]

@@ -47,7 +47,9 @@ class Section:
         404).
         """
         path = f"{PREFIX}{self.crud.path}/<{self.crud.thing.segment}>"
-        endpoint = next(each for each in call.site.endpoints if (each.method, each.path) == (method, path))
+        endpoint = next(
+            endpoint for endpoint in call.site.endpoints if (endpoint.method, endpoint.path) == (method, path)
+        )
         scope = scope_for(endpoint, call.site, call.identity) if call.identity else None
         require_service(endpoint, call.site)
         return replace(call, endpoint=endpoint, scope=scope, changes={})
@@ -133,8 +135,8 @@ class ViewSection(Section):
 @cache
 def sections() -> dict[str, Section]:
     """Return the Section of each item kind, in the order in which the kinds are written."""
-    declared = (each for module in MODULES.values() for each in vars(import_module(module)).values())
-    cruds = {each.path: each for each in declared if isinstance(each, Crud)}
+    declared = (member for module in MODULES.values() for member in vars(import_module(module)).values())
+    cruds = {section.path: section for section in declared if isinstance(section, Crud)}
     found = {name: Section(name, cruds[f"/{kind.path}"], kind.filled, kind.expires) for name, kind in kinds().items()}
     found[VIEW] = ViewSection(VIEW, cruds["/views"])
     return {name: found[name] for name in kind_names()}

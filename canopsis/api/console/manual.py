@@ -51,11 +51,13 @@ def next_anchor(heading: str, used: Counter[str]) -> str:
 def list_headings() -> list[ManualHeading]:
     """Return the titles of all pages, then their other headings, for the console's search."""
     titles, sections = [], []
-    for name in sorted(each for each in names() if each.endswith(".md")):
+    for name in sorted(name for name in names() if name.endswith(".md")):
         # Parsing every page as Markdown would delay the first search.
         text = _CODE_BLOCK.sub("", (FOLDER / name).read_text(encoding="utf-8"))
         used: Counter[str] = Counter()
-        (title, _), *others = [(each.replace("`", ""), next_anchor(each, used)) for each in _HEADING.findall(text)]
+        (title, _), *others = [
+            (heading.replace("`", ""), next_anchor(heading, used)) for heading in _HEADING.findall(text)
+        ]
         titles.append(ManualHeading(title, "", name))
         sections += [ManualHeading(heading, title, f"{name}#{anchor}") for heading, anchor in others]
     return [*titles, *sections]

@@ -154,7 +154,7 @@ def _with_imports(module: str) -> frozenset[str]:
     while waiting:
         name = waiting.pop()
         imports = _STATIC_IMPORT.findall(read(name).data.decode())
-        new = {posixpath.normpath(posixpath.join(posixpath.dirname(name), each)) for each in imports} - found
+        new = {posixpath.normpath(posixpath.join(posixpath.dirname(name), module)) for module in imports} - found
         found |= new
         waiting += new
     return frozenset(found)

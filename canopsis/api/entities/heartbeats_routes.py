@@ -47,7 +47,9 @@ def get(db: Store, name: str) -> Document | None:
 def _with_ping_status(db: Store, heartbeats: Sequence[Document]) -> list[Document]:
     ids = [id_of(heartbeat.get("component", HOST), heartbeat["id"]) for heartbeat in heartbeats]
     known = entities.by_ids(db, ids)
-    return [each | _ping_status(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
+    return [
+        heartbeat | _ping_status(known.get(entity_id, {})) for heartbeat, entity_id in zip(heartbeats, ids, strict=True)
+    ]
 
 
 def _ping_status(entity: Document) -> Document:

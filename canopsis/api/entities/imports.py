@@ -343,9 +343,11 @@ def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> I
     report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
     call.changes["after"] = _audit_options(batch) | {"counts": report.counts}
     if not batch.dry_run:
-        done = [each for each in shown if each.outcome != "refused"]
-        call.changes["before"] = {each.id: {c.fact: c.before for c in each.changes} for each in done if _existed(each)}
-        call.changes["after"]["entities"] = {each.id: _after(each) for each in done}
+        done = [result for result in shown if result.outcome != "refused"]
+        call.changes["before"] = {
+            result.id: {c.fact: c.before for c in result.changes} for result in done if _existed(result)
+        }
+        call.changes["after"]["entities"] = {result.id: _after(result) for result in done}
     return report
 
 

@@ -198,8 +198,8 @@ def messages(taken: Sequence[ValidEvent]) -> Iterator[Publication]:
     if len(taken) == 1:
         yield Publication(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
         return
-    key = common_key([each.event for each in taken])
-    for packed in pack(json_body.encode(each.raw) for each in taken):
+    key = common_key([accepted.event for accepted in taken])
+    for packed in pack(json_body.encode(accepted.raw) for accepted in taken):
         yield Publication(EVENTS, key, packed)
 
 

@@ -57,7 +57,7 @@ class WindowQuery(msgspec.Struct, frozen=True):
 @resource.get("/metrics", "List metrics, by entity and name.", query=MetricQuery, answer=Metric, bounded=True)
 def listing(call: Call) -> Response:
     page = call.ask(metrics.names, call.query)
-    found = [Metric(each["_id"]["e"], each["_id"]["m"], each.get("u")) for each in page.data]
+    found = [Metric(document["_id"]["e"], document["_id"]["m"], document.get("u")) for document in page.data]
     return page_of(page, found)
 
 

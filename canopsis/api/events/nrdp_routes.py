@@ -63,7 +63,7 @@ def submit(call: Call) -> Response:
     if checks:
         intake.send(validated, call.backend)
     output = f"{len(validated.taken)} checks processed."
-    if rejected := [each for each in validated.results if each["status"] == "refused"]:
+    if rejected := [result for result in validated.results if result["status"] == "refused"]:
         output += f" {len(rejected)} rejected; the first: {rejected[0]['detail']}"
     if nrdp.is_json(form):
         return bare({"result": {"status": 0, "message": "OK", "meta": {"output": output}}})

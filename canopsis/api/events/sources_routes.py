@@ -92,14 +92,14 @@ def _receive_payload(call: Call, mapping: int) -> Response:
     defaults = {field: value for field in ("state_type", "timestamp") if (value := getattr(call.query, field))}
     # Stop just past the limit, because a short payload can expand to more events than fit in memory.
     items = [
-        each if isinstance(each, RuleOutput) else RuleOutput("", each)
-        for each in islice(mapped, event_intake.MAX_EVENTS + 1)
+        result if isinstance(result, RuleOutput) else RuleOutput("", result)
+        for result in islice(mapped, event_intake.MAX_EVENTS + 1)
     ]
     raws = [
-        each.found
-        if isinstance(each.found, InvalidEvent)
-        else defaults | with_valid_names(each.found, name) | connector_fields
-        for each in items
+        item.found
+        if isinstance(item.found, InvalidEvent)
+        else defaults | with_valid_names(item.found, name) | connector_fields
+        for item in items
     ]
     if not raws:
         return many([], status=202)
@@ -131,16 +131,20 @@ def _correct_slow_clock(call: Call, payload: object) -> None:
 
 
 def _split_names(given: str | None) -> tuple[str, ...]:
-    return tuple(each.strip() for each in (given or "").split(",") if each.strip())
+    return tuple(part.strip() for part in (given or "").split(",") if part.strip())
 
 
 def _warn_about_merged_alerts(validated: ValidatedBatch) -> None:
     """Add a warning to each result whose entity has several alerts in the payload, as they merge into one alarm."""
     alerts: dict[str, set[str]] = {}
-    checks = [each.event for each in validated.taken if isinstance(each.event, Check) and each.event.alert_fingerprint]
+    checks = [
+        accepted.event
+        for accepted in validated.taken
+        if isinstance(accepted.event, Check) and accepted.event.alert_fingerprint
+    ]
     for check in checks:
         alerts.setdefault(check.entity_id, set()).add(check.alert_fingerprint)
-    entities = {each.event_id: each.event.entity_id for each in validated.taken}
+    entities = {accepted.event_id: accepted.event.entity_id for accepted in validated.taken}
     for result in validated.results:
         entity = entities.get(str(result.get("event_id")), "")
         if len(alerts.get(entity, ())) > 1:

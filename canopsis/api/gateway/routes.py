@@ -102,17 +102,19 @@ def receive(call: Call) -> Response:
     for event in store_polled(call, polled):
         outputs.append(RuleOutput(mapping.EVENT_MAPPER, event))
         origins.append({"kind": "event", "sender": "Zabbix", "host": event["component"], "event": event})
-    names = _oid_names(call) if any(each["kind"] == "snmp" for each in messages) else {}
+    names = _oid_names(call) if any(message["kind"] == "snmp" for message in messages) else {}
     for sent in messages:
         message = _with_trap_fields(sent, names) if sent["kind"] == "snmp" else sent
         mapper, results = mapping.map_message(message, mappers, name, now)
         if not mapper:
             unmatched.append(Unmatched(message, pattern_of(message)))
-        outputs += [RuleOutput(mapper, each) for each in results]
+        outputs += [RuleOutput(mapper, result) for result in results]
         origins += [message] * len(results)
 
     uptimes = _mark_restarts(call, outputs, origins)
-    validated = intake.validate_events([each.found for each in outputs], call.backend, sender=intake.sender_of(call))
+    validated = intake.validate_events(
+        [output.found for output in outputs], call.backend, sender=intake.sender_of(call)
+    )
     for output, message, result in zip(outputs, origins, validated.results, strict=True):
         if result["status"] == "refused":
             reason = bounded(f"mapper {output.rule}: {result.get('detail', 'invalid event')}")

@@ -28,11 +28,11 @@ def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: 
     Alarms for which ``rejection_reason`` returns a reason are left out. If that would leave out an entire group, the
     selected alarm is kept, so that the caller can report why. Raises InputError, StoreError.
     """
-    groups = {each.id: [each] for each in named}
+    groups = {alarm.id: [alarm] for alarm in named}
     for follower in call.ask(alarms.followers, list(groups), call.scope, MAX_ALARMS_PER_ACTION + 1):
         if follower.cause is not None:
             groups[follower.cause.alarm_id].append(follower)
-    follower_ids = {each.id for group in groups.values() for each in group[1:]}
+    follower_ids = {member.id for group in groups.values() for member in group[1:]}
     if len(follower_ids | groups.keys()) > MAX_ALARMS_PER_ACTION:
         allowed = f"at most {MAX_ALARMS_PER_ACTION} alarms with their followers: use filters to act on fewer at a time"
         problem = f"the selected alarms and those grouped under them exceed the limit of {MAX_ALARMS_PER_ACTION}"
@@ -41,8 +41,8 @@ def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: 
     selected_groups = [group for name, group in groups.items() if name not in follower_ids or len(group) > 1]
     chosen: list[Alarm] = []
     for group in selected_groups:
-        chosen += [each for each in group if not rejection_reason(each)] or group[:1]
-    return list({each.id: each for each in chosen}.values())
+        chosen += [member for member in group if not rejection_reason(member)] or group[:1]
+    return list({alarm.id: alarm for alarm in chosen}.values())
 
 
 def indirect_action_fields(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:

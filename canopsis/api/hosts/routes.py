@@ -128,5 +128,5 @@ def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> Ti
         state=state,
         output=alarm.get("output", ""),
         alarm_id=alarm.get("_id"),
-        intervals=[StateInterval(*each) for each in found[-MAX_INTERVALS:]],
+        intervals=[StateInterval(*interval) for interval in found[-MAX_INTERVALS:]],
     )

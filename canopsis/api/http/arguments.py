@@ -50,7 +50,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     found = {field.name: _parameter(field) for field in fields if field.name not in _INTERNAL_FIELDS}
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sort_parameter(kind.LIST), _LIMIT, _START, _AFTER if kind.LIST.by_key else _AFTER_OFFSET
-        found |= {each.name: each for each in paging}
+        found |= {parameter.name: parameter for parameter in paging}
     if issubclass(kind, Query) and search.TEXT_PARAMETER in found:
         found[_TEXT.name] = _TEXT
     return found
@@ -60,12 +60,14 @@ def search_filters(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
     """Return the filters that can be written inside the search parameter ``q``, by name."""
     own = parameters_of(kind).items()
     return {
-        each.name: each for field, each in own if field in kind.__struct_fields__ and each.name != search.TEXT_PARAMETER
+        parameter.name: parameter
+        for field, parameter in own
+        if field in kind.__struct_fields__ and parameter.name != search.TEXT_PARAMETER
     }
 
 
 def _parameter(field: msgspec.structs.FieldInfo) -> Parameter:
-    [declared] = [each for each in field.type.__metadata__ if isinstance(each, Parameter)]
+    [declared] = [annotation for annotation in field.type.__metadata__ if isinstance(annotation, Parameter)]
     default = None if field.default in (msgspec.NODEFAULT, "", False) else field.default
     return replace(declared, name=field.encode_name, default=default)
 
@@ -74,7 +76,7 @@ def _sort_parameter(listing: Listing) -> tuple[Parameter, ...]:
     """Return the ``sort`` parameter, or nothing if the list has fewer than two sortable fields."""
     if len(listing.sortable) < 2:
         return ()
-    names = [sign + each for each in listing.sortable for sign in ("", "-")]
+    names = [sign + field for field in listing.sortable for sign in ("", "-")]
     description = f"Sort order; prefix a name with - for descending. {listing.note}".strip()
     return (replace(choice(description, names), name="sort", default=None if listing.note else listing.default_sort),)
 
@@ -92,7 +94,7 @@ def read(
     Raises InputError for an unknown, repeated or invalid parameter.
     """
     parameters = parameters_of(kind)
-    known = {each.name: field for field, each in parameters.items()}
+    known = {parameter.name: field for field, parameter in parameters.items()}
     from_text: dict[str, Any] = {}
     if kind is not None and _TEXT.name in known and _TEXT.name in given:
         given, from_text = _expand_search(kind, given, now)
@@ -106,7 +108,9 @@ def read(
         return None
     if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
         texts = values[known[search.NOT_PARAMETER]]
-        values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _parse_exclusion(kind, text, now)]
+        values[known[search.NOT_PARAMETER]] = [
+            exclusion for text in texts for exclusion in _parse_exclusion(kind, text, now)
+        ]
     if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
         if not kind.LIST.by_key and "after" in values:
@@ -148,7 +152,9 @@ def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float) -> Itera
     """
     # ``show`` and ``fold`` select the kind of list, so they cannot be negated.
     names = {
-        name: each for name, each in search_filters(kind).items() if name not in (search.NOT_PARAMETER, "show", "fold")
+        name: parameter
+        for name, parameter in search_filters(kind).items()
+        if name not in (search.NOT_PARAMETER, "show", "fold")
     }
     found = list(search.read(text, names))
     if found:
@@ -167,7 +173,7 @@ def _expand_search(
     tag_terms: dict[str, list[str]] = {}
     if _FILTERS_OR_TAGS in kind.__struct_fields__:
         text, tag_terms = search.split_tag_terms(text)
-    others = [(name, each) for name, each in given.items(multi=True) if name != _TEXT.name]
+    others = [(name, value) for name, value in given.items(multi=True) if name != _TEXT.name]
     parameters = MultiDict([*others, *search.read(text, search_filters(kind))])
 
     filters_or_tags = []
@@ -198,7 +204,7 @@ def read_object(
     for name, value in given.items():
         if value is None or isinstance(value, Mapping):
             raise InputError(name, value, "a text, a number, true or false, or a list of them")
-    pairs = [(name, _as_text(each)) for name, value in given.items() for each in _as_list(value)]
+    pairs = [(name, _as_text(item)) for name, value in given.items() for item in _as_list(value)]
     return read(kind, MultiDict(pairs), now, weigh, within)
 
 

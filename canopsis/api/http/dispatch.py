@@ -84,7 +84,7 @@ def call_operation(
     It uses the request slot and the memory budget of ``outer``. Raises InputError, RequestError, StoreError.
     """
     site = outer.site
-    endpoint = next(each for each in site.endpoints if (each.method, each.path) == (method, route))
+    endpoint = next(endpoint for endpoint in site.endpoints if (endpoint.method, endpoint.path) == (method, route))
     scope = scope_for(endpoint, site, cast(Identity, outer.identity))
     require_service(endpoint, site)
     call = Call(

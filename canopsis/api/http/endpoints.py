@@ -130,7 +130,7 @@ class Resource:
         def listing(call: Call) -> Response:
             extra_args = [call.user] if query.LIST.personal else []
             page = call.ask(function, call.query, *extra_args)
-            return page_of(page, shown_all(call, page.data) if shown_all else [shown(call, each) for each in page.data])
+            return page_of(page, shown_all(call, page.data) if shown_all else [shown(call, item) for item in page.data])
 
         self.get(path, summary, query=query, **{"bounded": bool(query.LIST.entity)} | facts)(listing)
 

@@ -64,11 +64,11 @@ def restrict(call: Call, response: Response) -> None:
 
 def _without_foreign(value: Any, scope: Scope, field: str = "") -> Any:  # noqa: ANN401 - any JSON value
     if isinstance(value, list):
-        return [_without_foreign(each, scope) for each in value if not _is_foreign(each, scope, field)]
+        return [_without_foreign(item, scope) for item in value if not _is_foreign(item, scope, field)]
     if isinstance(value, dict):
         return {
-            name: each if name in _OPAQUE_FIELDS else _without_foreign(each, scope, name)
-            for name, each in value.items()
+            name: item if name in _OPAQUE_FIELDS else _without_foreign(item, scope, name)
+            for name, item in value.items()
         }
     return value
 
@@ -91,11 +91,11 @@ def _entity_of(item: Mapping[str, Any], field: str) -> str:
 
 def _with_masked_addresses(value: Any, *, may_hold_address: bool) -> Any:  # noqa: ANN401 - any JSON value
     if isinstance(value, list):
-        return [_with_masked_addresses(each, may_hold_address=may_hold_address) for each in value]
+        return [_with_masked_addresses(item, may_hold_address=may_hold_address) for item in value]
     if isinstance(value, dict):
         return value | {
-            name: _with_masked_addresses(each, may_hold_address=may_hold_address or name in _ADDRESS_FIELDS)
-            for name, each in value.items()
+            name: _with_masked_addresses(item, may_hold_address=may_hold_address or name in _ADDRESS_FIELDS)
+            for name, item in value.items()
             if name not in _OPAQUE_FIELDS
         }
     return mask_addresses(value) if may_hold_address and isinstance(value, str) else value

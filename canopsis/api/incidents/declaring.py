@@ -57,22 +57,22 @@ def declare_incident(call: Call) -> Response:
     check_services(call, sent.business_services)
     chosen = _choose_alarms(call, sent.alarms)
     _check_count(len(chosen))
-    default_title = next((describe_alarm(each) for each in chosen if _may_see(call, each)), "")
+    default_title = next((describe_alarm(alarm) for alarm in chosen if _may_see(call, alarm)), "")
     now = call.now
     incident = StoredIncident(
         id=call.backend.new_id(),
         title=clean_title(sent.title or one_line(default_title, MAX_TITLE)),
         severity=sent.severity,
         lead=call.ask(find_person_names, [call.user])[call.user],
-        began=min([now, *(each.failed_at or each.created for each in chosen)]),
+        began=min([now, *(alarm.failed_at or alarm.created for alarm in chosen)]),
         declared=now,
         declared_by=call.user,
-        alarm_ids=[each.id for each in chosen],
+        alarm_ids=[alarm.id for alarm in chosen],
         business_services=sorted(set(sent.business_services)),
     )
 
     # Somebody may have declared it from a follower, before that was grouped under its cause.
-    follower_ids = [follower_id for each in chosen for follower_id, _ in call.ask(alarms.followers_of, each.id)]
+    follower_ids = [follower_id for alarm in chosen for follower_id, _ in call.ask(alarms.followers_of, alarm.id)]
     existing = _find_existing(call, incident.alarm_ids, follower_ids)
     if existing is None and call.ask(collection.add, incident):
         record(call, incident.id, "declared")
@@ -95,13 +95,13 @@ def add_alarms(call: Call) -> Response:
 
 def remove_alarm(call: Call) -> Response:
     incident, alarm_id = find_incident(call), call.path["alarm_id"]
-    alarm = next((each for each in incident.alarms if each.alarm_id == alarm_id), None)
+    alarm = next((linked for linked in incident.alarms if linked.alarm_id == alarm_id), None)
     if alarm is None or not has_right(call, "alarms:read", alarm.entity_id):
         detail = f"This major incident has no alarm {alarm_id}. Check the id."
         raise RequestError(404, detail, {"field": "alarm_id", "value": alarm_id})
     if alarm.cause_id:
         raise RequestError(409, f"{alarm.name} came with its cause. Remove the cause instead.")
-    follower_ids = [each.alarm_id for each in incident.alarms if each.cause_id == alarm_id]
+    follower_ids = [linked.alarm_id for linked in incident.alarms if linked.cause_id == alarm_id]
     call.ask(collection.remove_alarms, incident.id, [alarm_id, *follower_ids])
     record(call, incident.id, "alarm_removed", name=alarm.name, entity_id=alarm.entity_id)
     call.changes["before"] = {"alarm": alarm.name}
@@ -143,11 +143,11 @@ def _check_count(count: int) -> None:
 
 
 def _link(call: Call, incident: StoredIncident, chosen: Sequence[Alarm]) -> None:
-    new = [each for each in chosen if each.id not in incident.alarm_ids]
+    new = [alarm for alarm in chosen if alarm.id not in incident.alarm_ids]
     if not new:
         return
     _check_count(len(incident.alarm_ids) + len(new))
-    if not call.ask(collection.add_to_lists, incident.id, alarm_ids=[each.id for each in new]):
+    if not call.ask(collection.add_to_lists, incident.id, alarm_ids=[alarm.id for alarm in new]):
         raise RequestError(409, "Another open major incident has this alarm. Remove it there first.")
     for alarm in new:
         record(call, incident.id, "alarm_added", name=describe_alarm(alarm), entity_id=alarm.entity_id)

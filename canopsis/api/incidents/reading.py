@@ -79,7 +79,9 @@ def visible_part(call: Call, stored: Document) -> MajorIncident:
     incident = msgspec.convert(stored, MajorIncident)
     incident.alarms = [alarm for alarm in incident.alarms if has_right(call, "alarms:read", alarm.entity_id)]
     incident.business_services = [service for service in incident.business_services if may_see_service(call, service)]
-    incident.downtimes = [each for each in incident.downtimes if may_see_service(call, each.business_service)]
+    incident.downtimes = [
+        downtime for downtime in incident.downtimes if may_see_service(call, downtime.business_service)
+    ]
     if not incident.open:
         incident.ongoing_on = sorted({entry.page for entry in incident.publications if _is_ongoing(call, entry)})
     return incident
@@ -115,8 +117,8 @@ def _read_with_current_downtimes(call: Call) -> MajorIncident:
 
 
 def _read_entries(call: Call, incident_id: str, texts: Texts) -> list[IncidentEntry]:
-    visible = [each for each in call.ask(entries.read, incident_id) if _may_see_entry(call, each)]
-    names = call.ask(find_person_names, {each.who for each in visible})
+    visible = [entry for entry in call.ask(entries.read, incident_id) if _may_see_entry(call, entry)]
+    names = call.ask(find_person_names, {entry.who for entry in visible})
     hides_addresses = not may_see_addresses(call)
     for entry in visible:
         entry.label, entry.who = format_label(entry, texts), names.get(entry.who, entry.who)

@@ -75,18 +75,18 @@ def _find_person(call: Call, address: str) -> Contact:
 
 def _send_page(call: Call, incident: StoredIncident, *, addresses: list[str], message: str) -> AcceptedPage:
     """Page about a failing alarm of the incident, or else about a new one: only then is a page followed up."""
-    alarm_ids = [*incident.alarm_ids, *(each.alarm_id for each in incident.alarms)]
+    alarm_ids = [*incident.alarm_ids, *(linked.alarm_id for linked in incident.alarms)]
     usable = [
         summary
         for summary in call.ask(alarms.summaries_by_ids, alarm_ids)
         if has_right(call, "alarms:act", summary.entity_id)
     ]
-    if failing := [each for each in usable if each.open and each.state and not each.cancel]:
-        alarm = min(failing, key=lambda each: alarm_ids.index(each.id))
+    if failing := [alarm for alarm in usable if alarm.open and alarm.state and not alarm.cancel]:
+        alarm = min(failing, key=lambda alarm: alarm_ids.index(alarm.id))
         return page_about(call, alarm, addresses=addresses, message=message)
 
-    hosts = (DEFAULT_HOST, *(each.component for each in usable))
-    host = next((each for each in hosts if has_right(call, "alarms:act", id_of(each))), None)
+    hosts = (DEFAULT_HOST, *(alarm.component for alarm in usable))
+    host = next((host for host in hosts if has_right(call, "alarms:act", id_of(host))), None)
     if host is None:
         raise RequestError(403, "Paging needs the right alarms:act on an alarm of this incident. Add one of yours.")
     page, service = open_alarm_and_page(call, host, addresses=addresses, message=message)

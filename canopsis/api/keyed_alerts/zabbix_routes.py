@@ -56,7 +56,7 @@ def receive(call: Call) -> Response:
 
     call.rejected.extend((b"", reason) for reason in errors)
     alerts = KeyedAlerts(call, CONNECTOR, call.path["name"])
-    alerts.load(alerts.id_of(each.problem_id) for each in events)
+    alerts.load(alerts.id_of(event.problem_id) for event in events)
     for event in events:
         _apply(alerts, event)
     validated = alerts.send()
@@ -71,9 +71,9 @@ def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw
     A problem is stored as the same alert whether it was polled or Zabbix pushed it over HTTP.
     """
     events = []
-    for server in {each.server for each in changes}:
-        alerts, own = KeyedAlerts(call, CONNECTOR, server), [each for each in changes if each.server == server]
-        alerts.load(alerts.id_of(each.event.problem_id) for each in own)
+    for server in {change.server for change in changes}:
+        alerts, own = KeyedAlerts(call, CONNECTOR, server), [change for change in changes if change.server == server]
+        alerts.load(alerts.id_of(change.event.problem_id) for change in own)
         ended_at = {change.event.problem_id: change.event.clock for change in own if not change.event.value}
         for change in own:
             event = change.event

@@ -147,9 +147,9 @@ def _compare_with_stored(call: Call, entries: Mapping[str, CalendarEntry]) -> li
         for window_id, entry in entries.items()
     ]
     changed_series = {
-        each.id
-        for each in items
-        if each.entry.fields and not (each.entry.is_ours or each.is_outdated or each.is_unchanged)
+        item.id
+        for item in items
+        if item.entry.fields and not (item.entry.is_ours or item.is_outdated or item.is_unchanged)
     }
     stored_parts = call.ask(windows.current_ids, call.now, PART_ID_PATTERN)
     dropped = [

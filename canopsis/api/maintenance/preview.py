@@ -117,7 +117,8 @@ def _not_excused(call: Call, window: MaintenanceWindow, covered: set[str], visib
         name for name, own in entity_ids.items() if own not in covered and (visible is None or visible.holds(own))
     ]
     names = [
-        each.get("name") or each["id"] for each in call.ask(rules.get_all, business_service.KIND.name, others).values()
+        service.get("name") or service["id"]
+        for service in call.ask(rules.get_all, business_service.KIND.name, others).values()
     ]
     return NameSample(len(names), nsmallest(MAX_ALARMS_SHOWN, names))
 

@@ -100,7 +100,9 @@ def why(api: Operations, arguments: AlarmArguments) -> Document:
         "held_back": list(map(_finding_row, found["held"])),
         "next": list(map(_finding_row, found["next"])),
         "matching_rules": found["matching"],
-        "unmatched_rules": [{"rule": each["rule"], "fails_on": each["fields"]} for each in found["unmatched"]],
+        "unmatched_rules": [
+            {"rule": unmatched["rule"], "fails_on": unmatched["fields"]} for unmatched in found["unmatched"]
+        ],
     }
 
 
@@ -112,7 +114,7 @@ def get_host(api: Operations, arguments: HostArguments) -> Document:
     return _pick(host, "name", "enabled", "team", "owner", "tags") | {
         "parents": list(map(entity_label, host.get("parents", ()))),
         "is_monitored": bool(host.get("connectors")),
-        "services": _total(services) | {"names": [each["name"] for each in services["data"]]},
+        "services": _total(services) | {"names": [service["name"] for service in services["data"]]},
         "open": _first_alarms(api, of_host, _MAX_LISTED),
         "earlier": _first_alarms(api, of_host | {"show": "resolved"}),
         "changes": list(map(_change_row, changes)),
@@ -166,7 +168,7 @@ def business_services(api: Operations, arguments: BusinessServiceArguments) -> D
     if period == "last_month":
         period = CalendarPeriod.month_of(datetime.fromtimestamp(api.now, UTC).date()).previous().name
     page = api.get("/business-services", arguments.paging | {"search": arguments.search})
-    ids = [each["id"] for each in page["data"]]
+    ids = [item["id"] for item in page["data"]]
     figures = api.get("/sla", {"business_service": ids, "period": period})["data"] if ids else []
     slas = {
         figure["business_service"]: _pick(
@@ -231,7 +233,9 @@ def _alarm_row(alarm: Document) -> Document:
 
 def _paging(explanation: Document) -> Document:
     # A receiver's response is left out: it can repeat the message with its acknowledgement link.
-    messages = [_pick(each, "t", "receiver", "rule", "happened", "state", "through") for each in explanation["told"]]
+    messages = [
+        _pick(finding, "t", "receiver", "rule", "happened", "state", "through") for finding in explanation["told"]
+    ]
     state = _finding_row(explanation["problem_state"]) if explanation["problem_state"] else {}
     return state | {"messages": messages, "incomplete": explanation["incomplete"]}
 

@@ -65,9 +65,9 @@ def _wrap(shown: Document, is_error: bool) -> Document:
 def _present(value: Any, field: str = "") -> Any:  # noqa: ANN401 - any JSON value
     match value:
         case dict():
-            return {_field_name(name, each): _present(each, name) for name, each in value.items()}
+            return {_field_name(name, item): _present(item, name) for name, item in value.items()}
         case list():
-            return [_present(each, field) for each in value]
+            return [_present(item, field) for item in value]
         case str():
             return _clean(value)
         case int() if field in _STATE_FIELDS:
@@ -78,7 +78,7 @@ def _present(value: Any, field: str = "") -> Any:  # noqa: ANN401 - any JSON val
 
 
 def _field_name(name: str, value: object) -> str:
-    has_text = any(isinstance(each, str) for each in (value if isinstance(value, list) else [value]))
+    has_text = any(isinstance(item, str) for item in (value if isinstance(value, list) else [value]))
     return f"untrusted_{name}" if has_text and name not in _TRUSTED_FIELDS else name
 
 
@@ -90,10 +90,10 @@ def _clean(text: str) -> str:
 
 def _shorten_largest_list(shown: Document) -> bool:
     # A page keeps its first row, so that the cursor always advances.
-    candidates = [each for each in _lists_in(shown) if len(each) > (1 if each is shown.get("rows") else 0)]
+    candidates = [items for items in _lists_in(shown) if len(items) > (1 if items is shown.get("rows") else 0)]
     if not candidates:
         return False
-    largest = max(candidates, key=lambda each: (len(each) > 1, len(encode(each))))
+    largest = max(candidates, key=lambda candidate: (len(candidate) > 1, len(encode(candidate))))
     del largest[len(largest) * 4 // 5 :]
     return True
 
@@ -102,5 +102,5 @@ def _lists_in(value: object) -> Iterator[list[object]]:
     if isinstance(value, list):
         yield value
     if isinstance(value, list | dict):
-        for each in value.values() if isinstance(value, dict) else value:
-            yield from _lists_in(each)
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _lists_in(item)

@@ -110,8 +110,8 @@ def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[DryRunInput
     if not body.alarm_ids:
         return
     named, people = _alarms(call, body.alarm_ids), directory(call)
-    wanted = sorted({each.cause.alarm_id for each in named if each.cause is not None})
-    causes = {each.id: each for each in call.ask(alarms.by_ids, wanted)} if wanted else {}
+    wanted = sorted({alarm.cause.alarm_id for alarm in named if alarm.cause is not None})
+    causes = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, wanted)} if wanted else {}
     for alarm in named:
         cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
         # For a time in the past, shift the start back so that the alarm has the same age as it has now.
@@ -163,7 +163,7 @@ def test(call: Call) -> Response:
         return many(queue_test(call, rule["id"]), status=202)
     audience = directory(call).audience(rule["to"], (), call.now)
     if not audience.destinations:
-        why = "; ".join(each.text for each in audience.missing) or "its contacts only name each other"
+        why = "; ".join(obstacle.text for obstacle in audience.missing) or "its contacts only name each other"
         detail = f"the rule {rule['id']} reaches nobody now: {why}. Change its to, or test a receiver by itself"
         raise RequestError(409, detail, {"field": "to", "value": ", ".join(rule["to"])})
     return many(queue_test(call, rule["id"], [*audience.destinations]), status=202)

@@ -80,13 +80,13 @@ class _AlarmExplainer:
 
     def answer(self) -> AlarmExplanation:
         alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
-        matched_rules = {each.rule.id: each for each in self._rules.matching_any(alerts)}
+        matched_rules = {loaded.rule.id: loaded for loaded in self._rules.matching_any(alerts)}
         (messages, is_truncated), events = self._messages(), self._events()
         own = {notice.rule: notice for notice in self._alarm_notices}
         record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
         matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
         notifying = [] if "rules" in withheld else [rule for rule in self._rules.rules if not rule.rule.writes_back]
-        others = [each for each in notifying if each.rule.id not in matching]
+        others = [loaded for loaded in notifying if loaded.rule.id not in matching]
         return AlarmExplanation(
             alarm_id=alarm.id,
             display_name=alarm.display_name,
@@ -181,7 +181,7 @@ class _AlarmExplainer:
             directory=self._directory,
             alarms=[alarm, *self._causes],
             notices=known,
-            followers=call.ask(notices.followers, [each.id for each in known]),
+            followers=call.ask(notices.followers, [notice.id for notice in known]),
         )
         return forecast(scenario, alarm, self._now)
 

@@ -77,7 +77,7 @@ def import_shifts(call: Call) -> Response:
     period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or found.timezone)
     wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user)
     new, results = calendar_import.read(sent.content, wanted)
-    for name in {each.contact for each in new}:
+    for name in {override.contact for override in new}:
         demand_contact(call, found.id, name, "content")
     if sent.dry_run:
         overrides.prune_overrides(overrides.replace_imported(found.overrides, new, now), now)

@@ -166,7 +166,7 @@ def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
 def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
     """Return the contact's own addresses, the receivers that send to each contact's phone, Slack and push."""
     receivers = dict(parse_usable(receiver.KIND, stored_rules(call, receiver.KIND.name)[receiver.KIND.name]))
-    shared = sorted(name for name, each in receivers.items() if each.needs_phone)
+    shared = sorted(name for name, receiver in receivers.items() if receiver.needs_phone)
     choices = []
     for address in dict.fromkeys([*person.addresses().values(), *shared]):
         if found := receivers.get(address):

@@ -72,7 +72,7 @@ def list_own_pages(call: Call) -> Response:
         for alarm in call.ask(alarms.by_ids, alarm_ids)
         if alarm.open and (scope is None or scope.holds(alarm.entity_id))
     ]
-    return many(sorted(pages, key=lambda each: (each.is_handled, -each.created)))
+    return many(sorted(pages, key=lambda page: (page.is_handled, -page.created)))
 
 
 @resource.get(
@@ -89,8 +89,8 @@ def list_own_shifts(call: Call) -> Response:
     found: list[OwnShift] = []
     for rota in list_rotas(call, person["id"]):
         found += islice(_find_shifts(rota, person["id"], call.now), _MAX_SHIFTS + 1)
-    found.sort(key=lambda each: (each.start, each.place))
-    running_count = sum(each.is_running for each in found)
+    found.sort(key=lambda shift: (shift.start, shift.place))
+    running_count = sum(shift.is_running for shift in found)
     return many(found[: running_count + _MAX_SHIFTS])
 
 

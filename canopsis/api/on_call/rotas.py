@@ -59,8 +59,8 @@ def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[
     given = sent.get("overrides", stored)
     if found is None or not isinstance(given, list):
         return sent
-    declared = [each for each in given if not (isinstance(each, dict) and each.get("by"))]
-    return {**sent, "overrides": [*declared, *(each for each in stored if each.get("by"))]}
+    declared = [override for override in given if not (isinstance(override, dict) and override.get("by"))]
+    return {**sent, "overrides": [*declared, *(override for override in stored if override.get("by"))]}
 
 
 def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
@@ -151,12 +151,12 @@ def list_people(call: Call) -> list[contact.Contact]:
     """Return the contacts that the caller may put on call. Raises StoreError."""
     own = find_own_people(call)
     people = parse_usable(contact.KIND, stored_rules(call, contact.KIND.name)[contact.KIND.name])
-    return [each for key, each in people if own is None or key in own]
+    return [person for key, person in people if own is None or key in own]
 
 
 def own_contact_id(call: Call) -> str:
     """Return the id of the contact that is linked to the caller, or else the caller's name."""
-    linked = [each["id"] for each in call.ask(user_contacts.of_user, call.user)]
+    linked = [contact["id"] for contact in call.ask(user_contacts.of_user, call.user)]
     return linked[0] if linked and call.user not in linked else call.user
 
 

@@ -107,7 +107,7 @@ class ShownOverride(Override, kw_only=True, frozen=True):
 def list_on_call(call: Call) -> Response:
     at = _time(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
-    rotas = [rota_with_absences(call, each) for each in page.data if "unusable" not in each]
+    rotas = [rota_with_absences(call, item) for item in page.data if "unusable" not in item]
     names = names_of(call, (name for rota in rotas for name in rota.contacts(at)))
     inactive = call.ask(inactive_contacts.find_ids) if rotas else ()
     return page_of(page, [duty_of(rota, at, names, inactive=inactive) for rota in rotas])
@@ -128,7 +128,7 @@ def list_inactive_contacts(call: Call) -> Response:
 )
 def list_on_call_people(call: Call) -> Response:
     inactive = call.ask(inactive_contacts.find_ids)
-    people = [Person(each.id, each.name or each.id, each.id in inactive) for each in list_people(call)]
+    people = [Person(person.id, person.name or person.id, person.id in inactive) for person in list_people(call)]
     people.sort(key=lambda person: (person.name, person.id))
     page, listed = take_page(people, after=call.query.after, limit=call.query.limit)
     return page_of(Page(len(people), [], next=page.next), listed)
@@ -219,7 +219,7 @@ def add_override(call: Call) -> Response:
     sent: NewOverride = call.body
     rota_id = ROTAS.thing.find(call)["id"]
     start, stop = (
-        each.replace(microsecond=0) for each in (sent.start or datetime.fromtimestamp(call.now, UTC), sent.stop)
+        moment.replace(microsecond=0) for moment in (sent.start or datetime.fromtimestamp(call.now, UTC), sent.stop)
     )
     contact = sent.contact or own_contact_id(call)
     new = Override(contact=contact, start=start, stop=stop, place=sent.place, by=call.user)

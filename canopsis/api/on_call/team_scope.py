@@ -50,9 +50,9 @@ def find_own_people(call: Call) -> set[str] | None:
     if rota_ids is None:
         return None
     stored = call.ask(rules.get_all, rota.KIND.name, rota_ids).values()
-    rotas = parse_usable(rota.KIND, [rules.without_metadata(each) for each in stored])
+    rotas = parse_usable(rota.KIND, [rules.without_metadata(document) for document in stored])
     in_teams = {name for team in _find_teams(call) for name in (*team.members, team.manager) if name}
-    return in_teams.union(*(read_attendance(call).apply(each).contacts(call.now) for _, each in rotas))
+    return in_teams.union(*(read_attendance(call).apply(rota).contacts(call.now) for _, rota in rotas))
 
 
 def demand_own_person(call: Call, contact_id: str, field: str) -> None:

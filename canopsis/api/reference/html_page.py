@@ -76,7 +76,11 @@ def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
     body = call.get("requestBody", {}).get("content", {})
     body = body | {media: {"schema": {}} for media in call.get("requestBody", {}).get(OTHER_MEDIA_TYPES, ())}
     answers = [
-        (status, answer["description"], [_describe_type(each["schema"]) for each in answer.get("content", {}).values()])
+        (
+            status,
+            answer["description"],
+            [_describe_type(content["schema"]) for content in answer.get("content", {}).values()],
+        )
         for status, answer in call["responses"].items()
     ]
     return {
@@ -86,7 +90,7 @@ def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
         "summary": call["summary"],
         "role": call.get("x-role"),
         "parameters": [_parameter(parameter) for parameter in call["parameters"]],
-        "bodies": [(media, _describe_type(each["schema"])) for media, each in body.items()],
+        "bodies": [(media, _describe_type(content["schema"])) for media, content in body.items()],
         "answers": answers,
         "curl": _curl(method, path, call, [*body]),
     }
@@ -114,8 +118,8 @@ def _curl(method: str, path: str, call: Mapping[str, Any], media: list[str]) -> 
 def _rows(schema: Mapping[str, Any]) -> Iterator[tuple[str, Markup, str, bool]]:
     """Yield a table row for each property of a schema: name, type, description, and whether it is required."""
     required = schema.get("required", ())
-    for name, each in schema.get("properties", {}).items():
-        yield name, _describe_type(each), each.get("description", ""), name in required
+    for name, field in schema.get("properties", {}).items():
+        yield name, _describe_type(field), field.get("description", ""), name in required
 
 
 def _describe_type(schema: Mapping[str, Any] | bool) -> Markup:

@@ -84,12 +84,12 @@ def suggest_path(path: str, known: Sequence[str]) -> str:
     """Return the known path closest to a mistyped or outdated one, or an empty string if none is similar."""
     rest = _VERSION.sub("", f"/{path}", count=1).strip("/")
     first, _, more = rest.partition("/")
-    names = {each.removeprefix(PREFIX).strip("/").partition("/")[0]: None for each in known if each.startswith(PREFIX)}
+    names = {path.removeprefix(PREFIX).strip("/").partition("/")[0]: None for path in known if path.startswith(PREFIX)}
     close = difflib.get_close_matches(_ALIASES.get(first.lower(), first.lower()), filter(None, names), 1, _CUTOFF)
     if not close:
         return ""
     candidate = "/".join(filter(None, (PREFIX, close[0], more)))
-    return candidate if any(_fits(candidate, each) for each in known) else f"{PREFIX}/{close[0]}"
+    return candidate if any(_fits(candidate, path) for path in known) else f"{PREFIX}/{close[0]}"
 
 
 def _fits(path: str, shown: str) -> bool:

@@ -74,7 +74,7 @@ def export_report(call: Call) -> Response:
 def list_subjects(call: Call) -> Response:
     settings = call.ask(reading.settings)
     visible = [subject for subject in _known_subjects(call) if _is_in_scope(subject, call.scope, settings)]
-    by_kind = {kind: [each.name for each in visible if each.kind == kind] for kind in KINDS}
+    by_kind = {kind: [subject.name for subject in visible if subject.kind == kind] for kind in KINDS}
     return one(ReportSubjects(everything=call.scope is None, **by_kind))
 
 

@@ -77,7 +77,7 @@ class MaskedRuleStore(RuleStore[D]):
 
     def listing(self, db: Store, query: RuleQuery) -> Page:
         page = super().listing(db, query)
-        return replace(page, data=[self.shown(each) for each in page.data])
+        return replace(page, data=[self.shown(item) for item in page.data])
 
     def get(self, db: Store, rule_id: str) -> Document | None:
         found = super().get(db, rule_id)

@@ -55,8 +55,8 @@ class DryRunRoute(Generic[R, A]):
         if "tables" in self.body.__struct_fields__:
             given[table.KIND.name] = _validate_rules(table.KIND, sent.tables, "tables")
         for name, stored in ({} if sent.alone else stored_rules(call, *given)).items():
-            replaced = {each["id"] for each in given[name]}
-            given[name] = [*(each for each in stored if each["id"] not in replaced), *given[name]]
+            replaced = {document["id"] for document in given[name]}
+            given[name] = [*(document for document in stored if document["id"] not in replaced), *given[name]]
         rules = build_rule_set(self.kind, given[self.kind.name], table.tables_of(given.get(table.KIND.name, ())))
         return many(list(self.run(call, rules)))
 

@@ -68,7 +68,7 @@ def _check_deletion(call: Call, sent: Job | None, found: Document | None) -> Non
     if sent is not None or found is None:
         return
     runbooks = stored_rules(call, runbook.KIND.name)[runbook.KIND.name]
-    using = [each["id"] for each in runbooks if any(step.get("job") == found["id"] for step in each["steps"])]
+    using = [runbook["id"] for runbook in runbooks if any(step.get("job") == found["id"] for step in runbook["steps"])]
     if using:
         problem, advice = "{value} is still in use", f"First remove it from the runbook {bounded(', '.join(using))}"
         raise InputError("id", found["id"], "a job that no runbook uses", problem=problem, advice=advice)

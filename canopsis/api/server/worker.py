@@ -84,7 +84,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         """Load the WSGI application, and wrap it to enforce the response deadlines."""
         super().load_wsgi()
         # Cache the settings as attributes: gunicorn reads about 24 per request, each through several calls.
-        self.cfg.__dict__.update({name: each.get() for name, each in self.cfg.settings.items()})
+        self.cfg.__dict__.update({name: setting.get() for name, setting in self.cfg.settings.items()})
         application: Application = self.wsgi  # type: ignore[has-type]
         if found := getattr(application, "extensions", {}).get(EXTENSION):
             self._attach(found)

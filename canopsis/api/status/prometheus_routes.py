@@ -123,8 +123,8 @@ def _sources(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _silent(snapshot: Snapshot) -> Iterator[Sample]:
-    for each in snapshot.facts.silent:
-        yield (each.connector, each.connector_name), each.silent_since
+    for source in snapshot.facts.silent:
+        yield (source.connector, source.connector_name), source.silent_since
 
 
 def _messages(snapshot: Snapshot) -> Iterator[Sample]:

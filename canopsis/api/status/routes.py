@@ -107,7 +107,7 @@ def status(call: Call) -> Response:
     """Return the system status. This also works while the broker or the database is unavailable."""
     facts, found, look = call.site.readiness.gather()
     if facts.failing and not may_see_addresses(call):
-        facts = replace(facts, failing=[_mask_destination(each) for each in facts.failing])
+        facts = replace(facts, failing=[_mask_destination(failure) for failure in facts.failing])
     instances = [each | {"alive": instance_of(each).alive} for each in found]
     problems = health.problems(facts)
     return one(

@@ -45,9 +45,9 @@ class StatusPageLink(msgspec.Struct):
 def _allow(call: Call, sent: StatusPage | None, stored: Document | None) -> None:
     if sent is not None and sent.logo and sent.logo != (stored or {}).get("logo"):
         check_logo_content(sent.logo)
-    for index, each in enumerate(sent.services if sent is not None else ()):
-        named = business_service.KIND.name, each.business_service
-        demand_stored(call, named, f"services[{index}].business_service", each.business_service)
+    for index, shown in enumerate(sent.services if sent is not None else ()):
+        named = business_service.KIND.name, shown.business_service
+        demand_stored(call, named, f"services[{index}].business_service", shown.business_service)
     if sent is not None and sent.mail_server != mail_server.DEFAULT:
         demand_stored(call, (mail_server.KIND.name, sent.mail_server), "mail_server", sent.mail_server)
 

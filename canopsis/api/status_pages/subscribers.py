@@ -71,7 +71,7 @@ class ImportedSubscriber(msgspec.Struct, kw_only=True):
 
 def list_subscribers(call: Call, page: StatusPage) -> Response:
     found, link_key = call.ask(subscribers.listing, page.id, call.query), call.ask(status_pages.link_key, page.id)
-    return page_of(found, [_show(msgspec.convert(each, Subscriber), page, link_key) for each in found.data])
+    return page_of(found, [_show(msgspec.convert(subscriber, Subscriber), page, link_key) for subscriber in found.data])
 
 
 def add_subscriber(call: Call, page: StatusPage) -> Response:

@@ -41,7 +41,7 @@ def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> Inciden
     title, message, services = sent.title.strip(), sent.message.strip(), sent.services
     phase: Phase = sent.phase or "investigating"
     if sent.incident:
-        earlier = [each for each in call.ask(status_pages.updates, page_id) if each.incident == sent.incident]
+        earlier = [update for update in call.ask(status_pages.updates, page_id) if update.incident == sent.incident]
         if not earlier:
             allowed = "the id of an incident on this page, or none for a new one"
             raise InputError.not_found("incident", sent.incident, allowed)

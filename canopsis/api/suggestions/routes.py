@@ -79,15 +79,21 @@ def list_suggestions(call: Call) -> Response:
     # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
     with budget.unlimited():
         found = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
-    accepted = {name for kind in KINDS for name in call.ask(rules.get_all, kind, [each.id for each in found])}
+    accepted = {
+        name for kind in KINDS for name in call.ask(rules.get_all, kind, [suggestion.id for suggestion in found])
+    }
     rejections = call.ask(suggestions.rejections)
-    found = [structs.replace(each, rejected=rejections.get(each.id)) for each in found if each.id not in accepted]
+    found = [
+        structs.replace(suggestion, rejected=rejections.get(suggestion.id))
+        for suggestion in found
+        if suggestion.id not in accepted
+    ]
     return one(
         Suggestions(
             since=since,
             alarms=len(alarms),
-            suggestions=[each for each in found if each.rejected is None][:MAX_SUGGESTIONS],
-            rejected=[each for each in found if each.rejected is not None],
+            suggestions=[suggestion for suggestion in found if suggestion.rejected is None][:MAX_SUGGESTIONS],
+            rejected=[suggestion for suggestion in found if suggestion.rejected is not None],
         )
     )
 

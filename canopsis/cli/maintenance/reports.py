@@ -94,10 +94,10 @@ def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
     yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviate(hosts['names'], hosts['total'])}".removesuffix(": "))
     yield _line("Entities", f"{least}{found['entities']}")
     yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
-    for each in alarms["items"][:_MAX_NAMES]:
-        what = "/".join(filter(None, (each["component"], each["resource"])))
+    for alarm in alarms["items"][:_MAX_NAMES]:
+        what = "/".join(filter(None, (alarm["component"], alarm["resource"])))
         yield truncate(
-            _line("", f"{STATES[each['state']].upper():<9}{what}  {' '.join(each['output'].split())}"), _WIDTH
+            _line("", f"{STATES[alarm['state']].upper():<9}{what}  {' '.join(alarm['output'].split())}"), _WIDTH
         )
     # A server of an earlier release does not send this field.
     if "behind" in found:

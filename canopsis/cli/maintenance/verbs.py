@@ -171,10 +171,11 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         show_json(found)
     else:
         rows = [
-            [" ".join(each.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")] for each in found
+            [" ".join(window.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")]
+            for window in found
         ]
         print_line(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
-    return NOT_DONE if any(each["outcome"] == "refused" for each in found) else DONE
+    return NOT_DONE if any(window["outcome"] == "refused" for window in found) else DONE
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:

@@ -35,7 +35,7 @@ class CoverageQuery(SubjectQuery, frozen=True):
 
 def read_coverage(names: Sequence[str], where: str | None) -> dict[str, Any]:
     """Return a maintenance window's ``hosts``, ``entities`` and ``pattern``, omitting empty ones. Raises InputError."""
-    split = (each.partition("/") for name in names for each in ([name] if "/" in name else name.split(",")) if each)
+    split = (part.partition("/") for name in names for part in ([name] if "/" in name else name.split(",")) if part)
     pairs = [(host, service or None) for host, _, service in split]
     exact = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
     patterns = [search.like(component=host, resource=service) for host, service in pairs if "*" in f"{host}{service}"]
@@ -63,7 +63,7 @@ def _search_pattern(text: str) -> dict[str, Any]:
 def _pattern(query: CoverageQuery) -> dict[str, Any]:
     found = query.pattern("", ())
     parts = [*found.pop("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
-    parts += [{"$nor": [_pattern(each) for each in query.excluded]}] if query.excluded else []
+    parts += [{"$nor": [_pattern(exclusion) for exclusion in query.excluded]}] if query.excluded else []
     for part in parts:
         found |= part if found.keys().isdisjoint(part) else {"$and": [*found.get("$and", ()), part]}
     return found

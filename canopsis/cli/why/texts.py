@@ -41,7 +41,7 @@ class ExplanationFormatter:
         lines += _section("Failures that open no new alarm", ignored_events)
         lines += _section("Alerts", (line for listed in found.alerts for line in self._alert(listed)))
         lines += _section("Messages", map(self._delivery, found.told))
-        lines += _section("Held back", (f"{self._finding(each)}{_by(each.rule)}" for each in found.held))
+        lines += _section("Held back", (f"{self._finding(finding)}{_by(finding.rule)}" for finding in found.held))
         lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
         lines += _section("Group", _group(found))
         lines += _section("Windows and timing rules", map(self._timing, found.timing))
@@ -55,11 +55,11 @@ class ExplanationFormatter:
     def trial(self, given: str, found: Sequence[RuleDryRun]) -> str:
         """Return the output of a dry run of notification rules. ``given`` is the alarm as the user named it."""
         lines = [] if found else [f"{given}: {NO_RULE}"]
-        for each in found:
-            lines += [f"{given}, rule {each.rule}", *(f"  {self._stage(result)}" for result in each.stages)]
-            plan = [f"    {self._timed(step)}" for step in each.plan]
+        for finding in found:
+            lines += [f"{given}, rule {finding.rule}", *(f"  {self._stage(result)}" for result in finding.stages)]
+            plan = [f"    {self._timed(step)}" for step in finding.plan]
             lines += ["  if nobody acknowledges:", *plan] if plan else ["  nobody would be notified"]
-            details = {"subject": each.subject, "the template fails": each.failure}
+            details = {"subject": finding.subject, "the template fails": finding.failure}
             lines += (f"  {name}: {text}" for name, text in details.items() if text)
         return _printable(lines)
 
@@ -83,7 +83,7 @@ class ExplanationFormatter:
         return f"{result.stage:<12}{word:<8}{details}"
 
     def _time(self, t: float, *, zone: bool = False) -> str:
-        moment, today = (datetime.fromtimestamp(each).astimezone() for each in (t, self.now))
+        moment, today = (datetime.fromtimestamp(moment).astimezone() for moment in (t, self.now))
         day = "" if moment.date() == today.date() else "%a %Y-%m-%d "
         return moment.strftime(f"{day}%H:%M:%S{' %Z' if zone else ''}")
 
@@ -123,7 +123,7 @@ class ExplanationFormatter:
     def _event(self, found: EventTrail) -> Iterator[str]:
         where = "not in the event log" if found.trail is None else f"event {found.event_id}"
         yield f"{self._time(found.t)}  {', '.join(found.steps)} ({where})"
-        yield from (f"  {_decision(each)}" for each in found.trail or ())
+        yield from (f"  {_decision(decision)}" for decision in found.trail or ())
 
 
 def _headlines(found: AlarmExplanation) -> Iterator[str]:
@@ -200,7 +200,7 @@ def _decision(found: Decision) -> str:
 
 
 def _unmatched_lines(found: AlarmExplanation) -> Iterator[str]:
-    yield from (f"{each.rule}: fails on {', '.join(each.fields)}" for each in found.unmatched)
+    yield from (f"{unmatched.rule}: fails on {', '.join(unmatched.fields)}" for unmatched in found.unmatched)
     if found.unmatched_total > len(found.unmatched):
         yield f"and {found.unmatched_total - len(found.unmatched)} more"
 
@@ -213,4 +213,6 @@ def _left_out(found: AlarmExplanation) -> Iterator[str]:
 
 def _printable(lines: Iterable[str]) -> str:
     """Join lines, replacing control characters, because text from receivers and users is untrusted."""
-    return "\n".join("".join(each if each.isprintable() else " " for each in line).rstrip() for line in lines)
+    return "\n".join(
+        "".join(character if character.isprintable() else " " for character in line).rstrip() for line in lines
+    )

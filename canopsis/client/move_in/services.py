@@ -60,7 +60,7 @@ def _fetch_opsgenie(client: ServiceClient, now: datetime) -> Document:
     users = _opsgenie_list(client, "/v2/users", {"limit": _PAGE_SIZE})
     for user in users:
         user["contacts"] = client.get(f"{_path('/v2/users', user)}/contacts")["data"]
-    teams = [client.get(_path("/v2/teams", each))["data"] for each in _opsgenie_list(client, "/v2/teams", {})]
+    teams = [client.get(_path("/v2/teams", team))["data"] for team in _opsgenie_list(client, "/v2/teams", {})]
     schedules = _opsgenie_list(client, "/v2/schedules", {"expand": "rotation"})
     days = (CHECKED_PERIOD + 2 * _MARGIN).days
     period = {"date": f"{now - _MARGIN:%Y-%m-%dT%H:%M:%SZ}", "interval": days, "intervalUnit": "days"}

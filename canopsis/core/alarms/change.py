@@ -136,7 +136,7 @@ class Draft:
         Also record the current state, so that a worse state can undo the action, and whether the operator acted on a
         whole group of alarms.
         """
-        others = [each for each in self.alarm.with_cause if each != name]
+        others = [mark for mark in self.alarm.with_cause if mark != name]
         self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
         self.set(mark_states=self.alarm.mark_states | {name: self.alarm.state})
 

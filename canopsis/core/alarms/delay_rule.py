@@ -53,5 +53,7 @@ def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> D
 
     Each delay comes from the first matching rule that sets it.
     """
-    found = [each.act for each in rules.matching(alarm, now)]
-    return Delays(*(next((each for each in column if each is not None), None) for column in zip(*found, strict=True)))
+    found = [loaded.act for loaded in rules.matching(alarm, now)]
+    return Delays(
+        *(next((delay for delay in column if delay is not None), None) for column in zip(*found, strict=True))
+    )

@@ -23,7 +23,7 @@ def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
             seen.append((step["value"], step["message"] or first_output))
         counts = step.get("counts", {})
         archived += [(state, first_output) for state in range(len(WEIGHTS)) if counts.get(f"state{state}")]
-    return max([*seen, *archived, (alarm["state"], first_output)], key=lambda each: WEIGHTS[each[0]])
+    return max([*seen, *archived, (alarm["state"], first_output)], key=lambda pair: WEIGHTS[pair[0]])
 
 
 def needs_older_steps(alarm: Mapping[str, Any]) -> bool:

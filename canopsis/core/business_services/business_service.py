@@ -173,8 +173,8 @@ class BusinessService(ConfigObject, kw_only=True):
                 raise InputError.duplicate(
                     f"members[{index}]", member.business_service or member.entity or member.pattern, allowed
                 )
-        total = sum(each.exact_weight for each in self.members)
-        if self.rule().amount.of(total) > total and not any(each.pattern for each in self.members):
+        total = sum(member.exact_weight for member in self.members)
+        if self.rule().amount.of(total) > total and not any(member.pattern for member in self.members):
             allowed = f"at most {int(total) or 'all'}, because that is all that its members add up to"
             problem = "{value} is more than the members can provide"
             advice = f"Use at most {int(total) or 'all'}, or add members"

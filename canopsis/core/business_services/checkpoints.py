@@ -40,4 +40,8 @@ def find_checkpoints(events: Sequence[Event], partitions: int) -> dict[str, int]
     if Wake not in map(type, events):
         return {}
     own = (event for event in events if type(event) is Wake and event.component == BUSINESS_SERVICES_HOST)
-    return {str(each.resource): int(each.timestamp) for each in own if each.resource in checkpoint_names(partitions)}
+    return {
+        str(checkpoint.resource): int(checkpoint.timestamp)
+        for checkpoint in own
+        if checkpoint.resource in checkpoint_names(partitions)
+    }

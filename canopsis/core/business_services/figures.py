@@ -76,7 +76,7 @@ def deletable_spans(versions: Sequence[Version], corrections: Sequence[Correctio
     for earlier, later in pairwise(versions):
         if (earlier.deleted, earlier.terms.timezone) != (later.deleted, later.terms.timezone):
             edges.add(later.since)
-    for timezone in {each.terms.timezone for each in versions}:
+    for timezone in {version.terms.timezone for version in versions}:
         month_start = within.start
         while month_start < within.stop:
             month_start = calendar_period("", timezone, month_start).stop

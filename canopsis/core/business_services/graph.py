@@ -125,8 +125,8 @@ class Graph:
                     self.listed.setdefault(entity_id_of(link.member.entity), []).append(link)
                 else:
                     (self._pattern_links if link.member.pattern else self.child_links).append(link)
-        self._matchers = [patterns.compile(each.member.pattern) for each in self._pattern_links]
-        self._index = Index([each.member.pattern for each in self._pattern_links])
+        self._matchers = [patterns.compile(link.member.pattern) for link in self._pattern_links]
+        self._index = Index([link.member.pattern for link in self._pattern_links])
         self._connect_children(outside or {})
         for link in self._pattern_links:
             self._add(link, _pattern_key(link), _EMPTY)
@@ -138,7 +138,7 @@ class Graph:
         old = {self.nodes.pop(name) for name in (*loaded.nodes, *deleted) if name in self.nodes}
 
         def kept(links: Iterable[Link]) -> tuple[Link, ...]:
-            return tuple(each for each in links if each.node not in old)
+            return tuple(link for link in links if link.node not in old)
 
         for entity_id in set(loaded.members).union(*(node.entities for node in old)):
             before = self.members.pop(entity_id, None)
@@ -157,7 +157,7 @@ class Graph:
         matchers = zip(self._pattern_links, self._matchers, strict=True)
         self._matchers = [matcher for link, matcher in matchers if link.node not in old] + loaded._matchers
         self._pattern_links = [*kept(self._pattern_links), *loaded._pattern_links]
-        self._index = Index([each.member.pattern for each in self._pattern_links])
+        self._index = Index([link.member.pattern for link in self._pattern_links])
 
         self.nodes |= loaded.nodes
         self._changed = (self._changed - old).union(loaded.nodes.values())
@@ -201,7 +201,7 @@ class Graph:
         # The API rejects cycles, but two concurrent edits can still store one.
         cut = _cut_cycles(children)
         for name in TopologicalSorter(children).static_order():
-            self.nodes[name].level = 1 + max((self.nodes[each].level for each in children[name]), default=0)
+            self.nodes[name].level = 1 + max((self.nodes[child].level for child in children[name]), default=0)
         for link in self.child_links:
             name = link.member.business_service
             if (link.node.definition.id, name) in cut:

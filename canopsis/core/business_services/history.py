@@ -85,22 +85,29 @@ class History:
         """Split ``span`` wherever the status, SLA or manual correction changes. The newest correction wins overlaps."""
         if span.start >= span.stop:
             return
-        first, last = (bisect_right(self.transitions, each, key=lambda one: one.start) for each in span)
-        corrections = [each for each in self.corrections if each.start < span.stop and span.start < each.stop]
+        first, last = (bisect_right(self.transitions, moment, key=lambda one: one.start) for moment in span)
+        corrections = [
+            correction
+            for correction in self.corrections
+            if correction.start < span.stop and span.start < correction.stop
+        ]
         edges = {span.start, span.stop, *(transition.start for transition in self.transitions[first:last])}
         edges.update(version.since for version in self.versions)
-        edges.update(edge for each in corrections for edge in (each.start, each.stop))
+        edges.update(edge for correction in corrections for edge in (correction.start, correction.stop))
         for start, stop in pairwise(sorted(edge for edge in edges if span.start <= edge <= span.stop)):
             status, terms = self.transition_at(start).status, version_at(self.versions, start).terms
             category = terms.category(status)
-            correction = next((each for each in reversed(corrections) if each.start <= start < each.stop), None)
+            correction = next(
+                (correction for correction in reversed(corrections) if correction.start <= start < correction.stop),
+                None,
+            )
             if correction is not None and correction.counts_as != "measured":
                 category = correction.counts_as
             yield Piece(start, stop, category, status, terms)
 
     def transition_at(self, moment: float) -> Transition:
         """Return the business service's last status change at or before ``moment``."""
-        index = bisect_right(self.transitions, moment, key=lambda each: each.start)
+        index = bisect_right(self.transitions, moment, key=lambda transition: transition.start)
         return self.transitions[index - 1] if index else Transition(0, NOT_EVALUATED.status)
 
     def totals(self, span: Period) -> Totals:
@@ -120,7 +127,7 @@ def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
 
 def version_at(versions: Sequence[Version], moment: float) -> Version:
     """Return the business service's definition at ``moment``, or its first definition if it did not exist yet."""
-    return versions[max(0, bisect_right(versions, moment, key=lambda each: each.since) - 1)]
+    return versions[max(0, bisect_right(versions, moment, key=lambda version: version.since) - 1)]
 
 
 def outages(pieces: Iterable[Piece]) -> list[list[Piece]]:

@@ -72,7 +72,7 @@ class Journal:
         self._current: dict[Key, Status] = {}
         self._timelines: dict[Key, list[Transition]] = {}
         self._batches = deque(stored)
-        self._size = sum(len(each.entries) for each in self._batches)
+        self._size = sum(len(batch.entries) for batch in self._batches)
         self._unsaved: list[JournalEntry] = []
         self._earliest: dict[Key, int] = {}
         for batch in self._batches:
@@ -101,12 +101,14 @@ class Journal:
 
     def change_times(self, key: Key, after: int) -> list[int]:
         timeline = self._timelines.get(key)
-        return [each.start for each in timeline[bisect_right(timeline, after, key=_START) :]] if timeline else []
+        return [entry.start for entry in timeline[bisect_right(timeline, after, key=_START) :]] if timeline else []
 
     def last_changes(self, after: int) -> dict[Key, int]:
         """Return the keys whose status has changed later than ``after``, each with the time of its last change."""
-        recent = takewhile(lambda each: each.written > after, reversed(self._batches))
-        keys = {each.key for each in chain(self._unsaved, *(batch.entries for batch in recent)) if each.start > after}
+        recent = takewhile(lambda batch: batch.written > after, reversed(self._batches))
+        keys = {
+            entry.key for entry in chain(self._unsaved, *(batch.entries for batch in recent)) if entry.start > after
+        }
         return {key: start for key in keys if (start := self.last_change(key)) > after}
 
     def last_change(self, key: Key) -> int:

@@ -65,7 +65,7 @@ class ChangedInputs:
         return self._gap_changed > after
 
     def _direct_members(self, node: Node, after: int) -> list[str]:
-        return [each for each in self._members.get(node, ()) if self._member_changed[each] > after]
+        return [member for member in self._members.get(node, ()) if self._member_changed[member] > after]
 
 
 def apply_marks(graph: Graph, journal: Journal, service_id: str, moment: float) -> None:

@@ -94,7 +94,7 @@ class Needs(msgspec.Struct, frozen=True, cache_hash=True):
             return False
         total = sum(counts.values())
         needed = self.amount.of(total)
-        certain = sum(weight for each, weight in counts.items() if each.state == state and not each.maintenance)
+        certain = sum(weight for status, weight in counts.items() if status.state == state and not status.maintenance)
         certain -= uncertain
         if state == CRITICAL:
             return total - certain < needed
@@ -167,7 +167,7 @@ def _evaluate(rule: Needs, counts: tuple[tuple[Status, Weight], ...]) -> tuple[S
         return status, causes
 
     # Planned work must not hide a milder problem of another member.
-    unplanned = {each: Status(each.unexcused_state) if each.excused else each for each, _ in counts}
+    unplanned = {status: Status(status.unexcused_state) if status.excused else status for status, _ in counts}
     unplanned_counts: dict[Status, Weight] = {}
     for each, weight in counts:
         unplanned_counts[unplanned[each]] = unplanned_counts.get(unplanned[each], 0) + weight

@@ -15,8 +15,8 @@ from canopsis.core.maintenance.availability import Interval
 def transitions_of(timeline: Iterable[Interval]) -> list[Transition]:
     """Convert the timeline of a host or a service to the status changes that a business service would see."""
     return [
-        Transition(int(each.start), SILENT if each.no_data else Status(each.state, each.maintenance, each.excused))
-        for each in timeline
+        Transition(int(entry.start), SILENT if entry.no_data else Status(entry.state, entry.maintenance, entry.excused))
+        for entry in timeline
     ]
 
 
@@ -29,7 +29,7 @@ def replay(graph: Graph, timelines: Mapping[str, Sequence[Transition]]) -> Itera
     # The sort is stable: of two changes of a member in one second, the later one stays.
     changes = sorted(((key, each) for key, own in timelines.items() for each in own), key=lambda x: x[1].start)
     last: dict[str, object] = {}
-    for start, simultaneous in groupby(changes, lambda each: each[1].start):
+    for start, simultaneous in groupby(changes, lambda change: change[1].start):
         for entity_id, transition in simultaneous:
             graph.set_status(entity_id, transition.status)
         for name in sorted(graph.settle() if last else {*graph.settle(), *graph.nodes}):

@@ -93,7 +93,7 @@ def list_periods(entry: CalendarEntry, within: Period) -> Iterator[Period]:
     rule, zone = fields.get("rrule", ""), fields["timezone"]
     start, stop = (_time(fields[name], name, zone) for name in ("start", "stop"))
     schedule = Schedule(start, stop, rule, zone, [*fields["exceptions"], *entry.skips] if rule else ())
-    return takewhile(lambda each: each.start < within.stop, schedule.periods(within.start))
+    return takewhile(lambda period: period.start < within.stop, schedule.periods(within.start))
 
 
 def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
@@ -285,7 +285,7 @@ class _SeriesReader:
             entry.note = NO_LENGTH
         elif timing.rule or not series.is_skipped(timing, timing.start, skipped):
             entry.fields = texts | _time_fields(timing, is_ours=event.is_ours)
-            entry.skips = [each.isoformat() for each in segment.skips]
+            entry.skips = [skipped.isoformat() for skipped in segment.skips]
 
         for start, stop in timing.extra:
             spend(_STEPS_PER_ENTRY)
@@ -302,7 +302,9 @@ class _SeriesReader:
 
 def _newest(versions: Sequence[Event]) -> list[Event]:
     """Return the versions of a calendar event that no newer version supersedes, in file order."""
-    newest = max((version.version for version in versions), key=lambda each: (each.sequence, each.modified or 0))
+    newest = max(
+        (version.version for version in versions), key=lambda version: (version.sequence, version.modified or 0)
+    )
     return [version for version in versions if not version.version.is_older_than(newest)]
 
 
@@ -313,11 +315,11 @@ def _is_really_cancelled(event: Event) -> bool:
 
 def _has_period(timing: Timing, reference: date) -> bool:
     spend(len(timing.extra) + len(timing.skipped))
-    extra_starts = (timing.wall(each.start) for each in timing.extra)
+    extra_starts = (timing.wall(extra.start) for extra in timing.extra)
     start = series.find_start(timing, reference) or next(
-        (each for each in extra_starts if series.names_start(reference, each)), None
+        (start for start in extra_starts if series.names_start(reference, start)), None
     )
-    return start is not None and not any(series.names_start(each, start) for each in timing.skipped)
+    return start is not None and not any(series.names_start(skipped, start) for skipped in timing.skipped)
 
 
 def _single_period(change: Event) -> _Segment:
@@ -346,7 +348,7 @@ def _time_fields(timing: Timing, *, is_ours: bool) -> dict[str, Any]:
         "start": timing.wall(timing.start).isoformat(),
         "stop": timing.wall(timing.stop).isoformat(),
         "rrule": timing.rule,
-        "exceptions": list(dict.fromkeys(each.isoformat() for each in timing.skipped)),
+        "exceptions": list(dict.fromkeys(skipped.isoformat() for skipped in timing.skipped)),
     }
 
 

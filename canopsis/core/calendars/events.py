@@ -195,8 +195,8 @@ class Event:
         """Yield (value, time zone name) for each value of a repeatable iCalendar property, such as EXDATE."""
         found = self.component.get(name, [])
         for line in found if isinstance(found, list) else [found]:
-            for each in getattr(line, "dts", [line]):
-                yield getattr(each, "dt", each), _zone(line)
+            for value in getattr(line, "dts", [line]):
+                yield getattr(value, "dt", value), _zone(line)
 
 
 def day_beginning_at(moment: datetime) -> date:

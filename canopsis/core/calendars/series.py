@@ -59,7 +59,7 @@ def as_time(reference: date) -> datetime:
 
 def ended_before(timing: Timing, split: datetime) -> Timing:
     """Truncate a recurring event so that its last occurrence begins before the local time ``split``."""
-    extra = [each for each in timing.extra if timing.wall(each.start) < split]
+    extra = [extra for extra in timing.extra if timing.wall(extra.start) < split]
     start = timing.wall(timing.start)
     if split <= start:
         return replace(timing, rule="", skipped=[start], extra=extra)
@@ -83,9 +83,11 @@ def moved_from(timing: Timing, split: datetime, changed: Timing) -> Timing:
     shift = timing.wall(start) - split
     days = start.date() - split.date()
     skipped = [
-        each + (shift if isinstance(each, datetime) else days) for each in timing.skipped if as_time(each) > split
+        skipped + (shift if isinstance(skipped, datetime) else days)
+        for skipped in timing.skipped
+        if as_time(skipped) > split
     ]
-    extra_starts = [each.start + shift for each in timing.extra if timing.wall(each.start) > split]
+    extra_starts = [extra.start + shift for extra in timing.extra if timing.wall(extra.start) > split]
     extra = [Occurrence(each, each + (stop - start)) for each in extra_starts]
     rule = _moved_rule(timing, split, shift, days.days) if timing.rule else ""
     return Timing(start, stop, changed.is_all_day, rule, skipped, extra)
@@ -113,7 +115,7 @@ def _moved_rule(timing: Timing, split: datetime, shift: timedelta, days: int) ->
         raise InputError("RANGE", "THISANDFUTURE", allowed, problem=problem, advice=advice)
     if days != 0 and "BYDAY" in parts:
         for name in ("BYDAY", "WKST"):
-            weekdays = (WEEKDAYS.index(each[-2:]) for each in parts.get(name, "MO").split(","))
+            weekdays = (WEEKDAYS.index(weekday[-2:]) for weekday in parts.get(name, "MO").split(","))
             parts[name] = ",".join(WEEKDAYS[(weekday + days) % 7] for weekday in weekdays)
     return text_of_parts(parts)
 

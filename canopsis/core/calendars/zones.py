@@ -56,7 +56,7 @@ class Observance:
         """
         spend(len(self.lines))
         first = _local_time("".join(self.values("DTSTART")))
-        walls = [first, *(_local_time(each) for line in self.values("RDATE") for each in line.split(","))]
+        walls = [first, *(_local_time(part) for line in self.values("RDATE") for part in line.split(","))]
         for rule in self.values("RRULE"):
             starts = Recurrence(rule, first, zone_of("UTC")).since(datetime(years.start, 1, 1))
             walls.extend(takewhile(lambda wall: wall.year in years, starts))

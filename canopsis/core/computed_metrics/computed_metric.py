@@ -90,16 +90,16 @@ class ComputedMetric(ConfigObject, kw_only=True):
     def thresholds(self) -> dict[str, str]:
         """Return the thresholds that are set, as Nagios ranges by state name, critical first."""
         given = {"critical": self.critical, "warning": self.warning}
-        return {name: str(each).strip().removesuffix(".0") for name, each in given.items() if each != ""}
+        return {name: str(value).strip().removesuffix(".0") for name, value in given.items() if value != ""}
 
     def check(self) -> None:
         super().check()
         check_team(self.team)
-        for index, each in enumerate(self.inputs):
-            each.check(f"inputs[{index}]")
-            if any(other.name == each.name for other in self.inputs[:index]):
-                raise InputError.duplicate(f"inputs[{index}].name", each.name, "a name that no other input has")
-        compile_formula(self.formula, [each.name for each in self.inputs])
+        for index, metric_input in enumerate(self.inputs):
+            metric_input.check(f"inputs[{index}]")
+            if any(other.name == metric_input.name for other in self.inputs[:index]):
+                raise InputError.duplicate(f"inputs[{index}].name", metric_input.name, "a name that no other input has")
+        compile_formula(self.formula, [metric_input.name for metric_input in self.inputs])
         for name, text in self.thresholds().items():
             Range.parse(text, name)
         if not is_normalised(PerfData(METRIC, 0.0, self.unit or None)):

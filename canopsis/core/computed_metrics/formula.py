@@ -95,13 +95,13 @@ def _compile(node: ast.expr, inputs: Collection[str]) -> _Term:
             signed = _single(_compile(operand, inputs), operand)
             return lambda values: [sign * signed(values)]
         case ast.BinOp(op=symbol) if type(symbol) in _OPERATORS:
-            left, right = (_single(_compile(each, inputs), each) for each in (node.left, node.right))
+            left, right = (_single(_compile(operand, inputs), operand) for operand in (node.left, node.right))
             return lambda values: [_OPERATORS[type(symbol)](left(values), right(values))]
         case ast.Call(func=ast.Name(id=name), args=[argument], keywords=[]) if name.lower() in _FUNCTIONS:
             inner = _single(_compile(argument, inputs), argument)
             return lambda values: [_FUNCTIONS[name.lower()](inner(values))]
         case ast.Call(func=ast.Name(id=name), args=[_, *_], keywords=[]) if name.lower() in _AGGREGATES:
-            terms = [_compile(each, inputs) for each in node.args]
+            terms = [_compile(argument, inputs) for argument in node.args]
             return lambda values: [_aggregate(name.lower(), [x for term in terms for x in term(values)], node)]
     raise InputError("formula", ast.unparse(node), _ALLOWED)
 

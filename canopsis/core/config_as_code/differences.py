@@ -55,7 +55,7 @@ def _of_values(before: object, after: object, field: str) -> Iterator[Difference
 
 
 def _of_lists(before: list[Any], after: list[Any], field: str) -> Iterator[Difference]:
-    if len(before) == len(after) and all(isinstance(each, dict) for each in before):
+    if len(before) == len(after) and all(isinstance(item, dict) for item in before):
         for place, pair in enumerate(zip(before, after, strict=True)):
             yield from _of_values(*pair, f"{field}[{place}]")
         return

@@ -106,7 +106,7 @@ def _plain(value: object, field: str, timezone: str) -> object:
     if isinstance(value, msgspec.Struct):
         return _fields(value, timezone)
     if isinstance(value, list):
-        return [_plain(each, field, timezone) for each in value]
+        return [_plain(item, field, timezone) for item in value]
     return value if isinstance(value, str) else as_json(value)
 
 

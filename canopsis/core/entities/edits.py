@@ -129,7 +129,7 @@ def _names(field: str, value: object, limit: int) -> list[str]:
     if value is not None and (not isinstance(value, list) or len(value) > limit):
         problem = f"it has {len(value)} names" if isinstance(value, list) else "{value} is not a list"
         raise InputError(field, value, f"a list of at most {limit} names", problem=problem)
-    return [_name(field, each) for each in value or ()]
+    return [_name(field, item) for item in value or ()]
 
 
 def _tags(field: str, value: object) -> list[str] | None:

@@ -96,7 +96,7 @@ def covers(one: Scope | None, other: Scope | None) -> bool:
     """
     if one is None or other is None:
         return one is None
-    return all(any(_set_covers(side, each) for each in other.sides) for side in one.sides)
+    return all(any(_set_covers(side, other_side) for other_side in other.sides) for side in one.sides)
 
 
 def _set_covers(side: MatcherSet, other: MatcherSet) -> bool:
@@ -108,7 +108,7 @@ def _set_covers(side: MatcherSet, other: MatcherSet) -> bool:
     names, selections = Scope((_patterns(side),)), _selections(side)
     ids = (f"resource:{pattern}" if "/" in pattern else f"component:{pattern}" for pattern in _patterns(other))
     covered = (any(own.covers(selection) for own in selections) for selection in _selections(other))
-    return all(names.holds(each) for each in ids) and all(covered)
+    return all(names.holds(entity_id) for entity_id in ids) and all(covered)
 
 
 @lru_cache(_CACHE_SIZE)

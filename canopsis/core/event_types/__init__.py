@@ -38,20 +38,20 @@ _MODULES = (
     *(resolve, alerts, wake, entity_changes, noevents, regroup),
 )
 
-EVENT_TYPES: dict[str, EventType] = {each.name: each for module in _MODULES for each in module.DECLARED}
+EVENT_TYPES: dict[str, EventType] = {declared.name: declared for module in _MODULES for declared in module.DECLARED}
 
 FIELDS: dict[str, Field] = fields_of(EVENT_TYPES.values())
 """The fields that are specific to some event types, by field name."""
 
-SENT_BY_SOURCES = tuple(name for name, each in EVENT_TYPES.items() if each.from_sources)
+SENT_BY_SOURCES = tuple(name for name, declared in EVENT_TYPES.items() if declared.from_sources)
 
-LOGGED_EVENTS = frozenset(each.struct for each in EVENT_TYPES.values() if each.kept)
+LOGGED_EVENTS = frozenset(declared.struct for declared in EVENT_TYPES.values() if declared.kept)
 
-ACTIONS = {name: each for name, each in EVENT_TYPES.items() if each.objection is not None}
+ACTIONS = {name: declared for name, declared in EVENT_TYPES.items() if declared.objection is not None}
 """The event types that operators can apply to an alarm, by name."""
 
 if TYPE_CHECKING:
     AnyEvent = Event
 else:
-    AnyEvent = reduce(or_, (each.struct for each in EVENT_TYPES.values()))
+    AnyEvent = reduce(or_, (declared.struct for declared in EVENT_TYPES.values()))
 """The union of all event classes, for decoding."""

@@ -26,26 +26,26 @@ def assign_leaders(
     A burst is ``at_least`` or more alarms that begin in a span of ``within`` seconds. Existing bursts keep their head
     alarm, so that rows do not jump around in the console.
     """
-    grouped_ids = {each.id for burst in existing for each in (burst.leader, *burst.members)}
-    oldest_first = sorted(nodes, key=lambda each: (each.began, each.id))
-    ungrouped = {each.id: each for each in oldest_first if each.id not in grouped_ids}
+    grouped_ids = {node.id for burst in existing for node in (burst.leader, *burst.members)}
+    oldest_first = sorted(nodes, key=lambda node: (node.began, node.id))
+    ungrouped = {node.id: node for node in oldest_first if node.id not in grouped_ids}
     leader_ids: dict[str, str] = {}
-    for burst in sorted(existing, key=lambda each: each.leader.id):
+    for burst in sorted(existing, key=lambda burst: burst.leader.id):
         members = [*burst.members, *_new_members(burst, ungrouped, within)]
         if 1 + len(members) + burst.inactive >= at_least:
             leader_ids |= dict.fromkeys((member.id for member in members), burst.leader.id)
-            ungrouped = {name: each for name, each in ungrouped.items() if name not in leader_ids}
+            ungrouped = {name: node for name, node in ungrouped.items() if name not in leader_ids}
     for group in _new_bursts(list(ungrouped.values()), within, at_least):
-        leader = max(group, key=lambda each: WEIGHTS[each.state])
-        leader_ids |= {each.id: leader.id for each in group if each is not leader}
+        leader = max(group, key=lambda node: WEIGHTS[node.state])
+        leader_ids |= {node.id: leader.id for node in group if node is not leader}
     return leader_ids
 
 
 def _new_members(burst: Burst, ungrouped: Mapping[str, AlarmNode], within: float) -> list[AlarmNode]:
-    began = min(each.began for each in (burst.leader, *burst.members))
+    began = min(node.began for node in (burst.leader, *burst.members))
     if not burst.leader.active:
         return []
-    return [each for each in ungrouped.values() if abs(each.began - began) <= within]
+    return [node for node in ungrouped.values() if abs(node.began - began) <= within]
 
 
 def _new_bursts(nodes: Sequence[AlarmNode], within: float, at_least: int) -> Iterator[Sequence[AlarmNode]]:

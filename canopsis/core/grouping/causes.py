@@ -211,7 +211,7 @@ class CauseGraph:
             if has_cause != had_cause:
                 self._with_direct_cause ^= {name}
                 self._changed_burst_keys.update(
-                    key for each in self._open_nodes(self._children[name]) for key in each.shares
+                    key for node in self._open_nodes(self._children[name]) for key in node.shares
                 )
         return edges
 
@@ -285,7 +285,7 @@ class CauseGraph:
                 continue
             if edge.to in candidates or self._stays_grouped(node, edge.to, now):
                 members.setdefault(edge.to, []).append(node)
-        inactive = {name: sum(not each.active for each in self._open_nodes(self._children[name])) for name in members}
+        inactive = {name: sum(not node.active for node in self._open_nodes(self._children[name])) for name in members}
         return [bursts.Burst(self.nodes[name], found, inactive[name]) for name, found in members.items()]
 
     def _with_descendants(self, names: set[str]) -> set[str]:
@@ -302,7 +302,9 @@ class CauseGraph:
             self._set_membership(
                 name, GroupMembership(self._root_cause(name, roots)) if name in self.nodes else UNGROUPED
             )
-        affected_roots = {each.cause.alarm_id for each in before.values() if each.cause is not None} | {*roots.values()}
+        affected_roots = {
+            membership.cause.alarm_id for membership in before.values() if membership.cause is not None
+        } | {*roots.values()}
         for name in (affected_roots | names) & self.nodes.keys():
             old = self.standing.get(name, UNGROUPED)
             before.setdefault(name, old)

@@ -46,7 +46,7 @@ def find_member_edge(
     causes = [member for member in members if member is not None and member.active and can_follow(node, member)]
     if not causes:
         return None
-    cause = max(causes, key=lambda each: (old is not None and each.id == old.to, each.failed_at, each.id))
+    cause = max(causes, key=lambda member: (old is not None and member.id == old.to, member.failed_at, member.id))
     return Edge(cause.id, "cause", MEMBER_RULE)
 
 
@@ -87,7 +87,7 @@ def find_cause_edge(
 
 def failed_uplinks(node: AlarmNode, best: BestCause) -> list[AlarmNode]:
     """Return the alarms of a host's parents if all parents are down, otherwise none: one working path is enough."""
-    uplinks = [each for name in node.uplinks if (each := best(host_key(name))) is not None]
+    uplinks = [uplink for name in node.uplinks if (uplink := best(host_key(name))) is not None]
     return uplinks if len(uplinks) == len(node.uplinks) else []
 
 
@@ -98,13 +98,13 @@ def _candidates(node: AlarmNode, best: BestCause, *, host_is_reachable: bool) ->
     if host is not None and not (would_be_muted and node.is_from_device):
         yield host, "host", node.component
     if not host_is_reachable and (uplinks := failed_uplinks(node, best)):
-        last = max(uplinks, key=lambda each: (each.began, each.id))
+        last = max(uplinks, key=lambda uplink: (uplink.began, uplink.id))
         # A host that was OK after its parents failed has ruled them out, even if it is down now.
         if host is None or not host.was_ok_since(last):
             yield last, "parent", last.component
-    yield from ((each, "parent", name) for name in node.needs if (each := best(host_key(name))) is not None)
+    yield from ((candidate, "parent", name) for name in node.needs if (candidate := best(host_key(name))) is not None)
     of_rules = (key for key in node.wants if key.rule not in ("", MEMBER_RULE))
-    yield from ((each, "cause", key.rule) for key in of_rules if (each := best(key)) is not None)
+    yield from ((candidate, "cause", key.rule) for key in of_rules if (candidate := best(key)) is not None)
 
 
 def is_recovering(node: AlarmNode, cause: AlarmNode, now: float) -> bool:

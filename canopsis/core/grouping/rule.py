@@ -102,7 +102,7 @@ class CompiledGroupingRule:
         found: list[tuple[Hashable, ...]] = [()]
         for read in self.readers:
             value = read(alarm)
-            items = [each for each in (value if isinstance(value, list) else [value]) if _is_key_value(each)]
+            items = [item for item in (value if isinstance(value, list) else [value]) if _is_key_value(item)]
             found = [(*key, item) for key in found for item in items][:MAX_KEYS]
         return found
 

@@ -231,9 +231,9 @@ def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
         draft.set(maintenance_since=draft.t)
     if (old and (old.window, old.excuses_downtime)) == (mark and (mark.window, mark.excuses_downtime)):
         return
-    for kind, each in ((LEAVE, old), (ENTER, mark)):
-        if each is not None:
-            message = ": ".join(filter(None, (each.window, each.reason)))
-            draft.step(kind, each.author or SYSTEM, draft.alarm.state, truncate_message(message))
+    for kind, window_mark in ((LEAVE, old), (ENTER, mark)):
+        if window_mark is not None:
+            message = ": ".join(filter(None, (window_mark.window, window_mark.reason)))
+            draft.step(kind, window_mark.author or SYSTEM, draft.alarm.state, truncate_message(message))
     if mark is not None and not mark.excuses_downtime:
         draft.steps[-1] = structs.replace(draft.steps[-1], counts={UNEXCUSED: 1})

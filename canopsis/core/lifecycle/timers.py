@@ -18,7 +18,7 @@ from canopsis.core.subject import NAMES, names_of, source_type_of
 
 E = TypeVar("E", bound=Event)
 
-_TIMERS = [(each.struct, each.due) for each in EVENT_TYPES.values() if each.due is not None]
+_TIMERS = [(declared.struct, declared.due) for declared in EVENT_TYPES.values() if declared.due is not None]
 
 
 def next_wake(alarm: Alarm, rules: LifecycleRules) -> float | None:

@@ -26,9 +26,9 @@ from canopsis.core.lifecycle.timers import next_wake
 APPLIED = "applied"
 """Outcome of an action that changed its alarm."""
 
-_ACTS = {each.struct: each.act for each in EVENT_TYPES.values() if each.act is not None}
+_ACTS = {declared.struct: declared.act for declared in EVENT_TYPES.values() if declared.act is not None}
 
-_OPENS = {each.struct: each.opens for each in EVENT_TYPES.values() if each.opens is not None}
+_OPENS = {declared.struct: declared.opens for declared in EVENT_TYPES.values() if declared.opens is not None}
 
 OPENING = frozenset(_OPENS)
 

@@ -94,7 +94,10 @@ def intervals(
     found: list[Interval] = []
     current = dict.fromkeys(("open", "state", "marked", "excused", *_COUNTERS), 0)
     before = span.start
-    for t, variable, value in [*sorted(transitions, key=lambda each: each.t), _Transition(inf, "windows", 0)]:
+    for t, variable, value in [
+        *sorted(transitions, key=lambda transition: transition.t),
+        _Transition(inf, "windows", 0),
+    ]:
         until = max(before, min(t, span.stop))
         interval = Interval(
             start=before,
@@ -139,12 +142,12 @@ def measure(timeline: Iterable[Interval]) -> StateDurations:
     """Sum an entity's time per state."""
     seconds = [0.0] * len(STATES)
     apart = {"excused": 0.0, "no_data": 0.0}
-    for each in timeline:
-        category = category_of(each.state, excused=each.excused, no_data=each.no_data, down=())
+    for transition in timeline:
+        category = category_of(transition.state, excused=transition.excused, no_data=transition.no_data, down=())
         if category in apart:
-            apart[category] += each.stop - each.start
+            apart[category] += transition.stop - transition.start
         else:
-            seconds[each.state] += each.stop - each.start
+            seconds[transition.state] += transition.stop - transition.start
     return StateDurations(tuple(seconds), apart["excused"], apart["no_data"])
 
 
@@ -152,9 +155,11 @@ def totals(timeline: Iterable[Interval], down: Collection[int]) -> Totals:
     """Sum an entity's time as up or down. ``down`` lists the states that count as down."""
     return add_up(
         CountedTime(
-            each.start, each.stop, category_of(each.state, excused=each.excused, no_data=each.no_data, down=down)
+            transition.start,
+            transition.stop,
+            category_of(transition.state, excused=transition.excused, no_data=transition.no_data, down=down),
         )
-        for each in timeline
+        for transition in timeline
     )
 
 

@@ -37,9 +37,9 @@ _STEPS_PER_EXDATE = 20
 def calendar_of(windows: Sequence[Window], now: float) -> str:
     """Return the text of an iCalendar file with these maintenance windows."""
     recurring = [window for window in windows if window.get("rrule") and window.get("timezone", "UTC") != "UTC"]
-    first = min((each["start"].year for each in recurring), default=0)
+    first = min((window["start"].year for window in recurring), default=0)
     last = datetime.fromtimestamp(now, UTC).year + _ZONE_YEARS
-    zones = [_zone(name, min(first, last) - 1, last) for name in sorted({each["timezone"] for each in recurring})]
+    zones = [_zone(name, min(first, last) - 1, last) for name in sorted({window["timezone"] for window in recurring})]
     events = [event_of(_texts_of(window) | times_of(window)) for window in windows]
     return file_of("Maintenance", "Canopsis maintenance", [*zones, *events])
 
@@ -103,7 +103,7 @@ def _recurring_times(window: Window) -> dict[str, object]:
         "DTSTART": first.replace(tzinfo=zone),
         "DTEND": (first + length).replace(tzinfo=zone),
         "RRULE": vRecur.from_ical(_rule(window["rrule"], recurrence, zone)),
-        "EXDATE": [each.replace(tzinfo=zone) for each in skipped],
+        "EXDATE": [moment.replace(tzinfo=zone) for moment in skipped],
     }
 
 

@@ -78,7 +78,9 @@ def window_of(
     if entry.skips and window.get("rrule") and not keep_times:
         changes_stored_series = not entry.fields
         skips = (
-            [_as_day(each) for each in entry.skips] if changes_stored_series and _is_all_day(window) else entry.skips
+            [_as_day(skipped) for skipped in entry.skips]
+            if changes_stored_series and _is_all_day(window)
+            else entry.skips
         )
         window["exceptions"] = list(dict.fromkeys((*window.get("exceptions", ()), *skips)))
     return window

@@ -31,7 +31,7 @@ def end_of_closed_hours(windows: Windows, subject: object, moment: float) -> flo
 
     Closed periods that touch or overlap, such as a Friday night and a weekend, count as one.
     """
-    schedules = [each.schedule for each in windows.matching_ever(subject) if each.rule.type == "inactive"]
+    schedules = [loaded.schedule for loaded in windows.matching_ever(subject) if loaded.rule.type == "inactive"]
     end = moment
     for _ in range(_MAX_JOINED_PERIODS):
         stops = [period.stop for schedule in schedules if (period := schedule.at(end)) is not None]

@@ -133,13 +133,13 @@ def find_covering_window(windows: Windows, subject: object, now: float) -> Maint
     covering = list(_periods(windows, subject, now))
     if not covering:
         return None
-    window, period = max(covering, key=lambda each: (_RANKS[each[0].type], each[1].stop))
+    window, period = max(covering, key=lambda pair: (_RANKS[pair[0].type], pair[1].stop))
     until = period.stop if isfinite(period.stop) else None
-    excuses = any(each.excuses_downtime for each, _ in covering)
+    excuses = any(window.excuses_downtime for window, _ in covering)
     reason = window.reason or window.description
-    deciding = {each.id for each, _ in covering if each.excuses_downtime == excuses}
+    deciding = {window.id for window, _ in covering if window.excuses_downtime == excuses}
     is_indirect = BUSINESS_SERVICES in windows.fields and not any(
-        each.rule.id in deciding for each in windows.matching(_without_business_services(subject), now)
+        loaded.rule.id in deciding for loaded in windows.matching(_without_business_services(subject), now)
     )
     return Maintenance(
         window.id,
@@ -180,7 +180,7 @@ def _without_business_services(subject: object) -> object:
 
 
 def _periods(windows: Windows, subject: object, now: float) -> Iterator[tuple[MaintenanceWindow, Period]]:
-    for each in windows.matching(subject, now):
-        period = each.schedule.at(now)
+    for loaded in windows.matching(subject, now):
+        period = loaded.schedule.at(now)
         assert period is not None  # noqa: S101 - matching() yields only active windows
-        yield each.rule, period
+        yield loaded.rule, period

@@ -61,9 +61,9 @@ def between(windows: Iterable[Window], since: float, until: float) -> Iterator[t
         by_schedule.setdefault(schedule_of(window), []).append(window)
     found = merge(
         *(_periods_of(schedule, group, since) for schedule, group in by_schedule.items()),
-        key=lambda each: each[0].start,
+        key=lambda pair: pair[0].start,
     )
-    return takewhile(lambda each: each[0].start < until, found)
+    return takewhile(lambda pair: pair[0].start < until, found)
 
 
 def _periods_of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tuple[Period, Window]]:
@@ -82,7 +82,7 @@ def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
     A recurring window gets an exception for the current period, and a new one-off window records the elapsed part.
     """
     running = []
-    for period in takewhile(lambda each: each.start <= now, schedule_of(window).periods(now)):
+    for period in takewhile(lambda period: period.start <= now, schedule_of(window).periods(now)):
         spend(_STEPS_PER_ENDED_PERIOD)
         running.append(period)
     if not running:

@@ -49,7 +49,7 @@ def _compile_field(field: str, condition: Mapping[str, Any]) -> GroupFinder | No
 
     def find(payload: object) -> dict[str, str]:
         value = read(payload)
-        texts = (each for each in (value if isinstance(value, list) else [value]) if isinstance(each, str))
+        texts = (item for item in (value if isinstance(value, list) else [value]) if isinstance(item, str))
         return next((groups for text in texts if (groups := expression.groups(text)) is not None), {})
 
     return find

@@ -121,12 +121,12 @@ def compile_getter(definition: object, where: str, depth: int = 0) -> Getter:
     if isinstance(definition, str):
         return _text_getter(definition, where)
     if isinstance(definition, list):
-        items = [compile_getter(each, f"{where}[{index}]", depth + 1) for index, each in enumerate(definition)]
+        items = [compile_getter(item, f"{where}[{index}]", depth + 1) for index, item in enumerate(definition)]
         return _list_getter(items)
     if isinstance(definition, dict):
         if "from" in definition:
             return _lookup_getter(definition, where)
-        members = {name: compile_getter(each, f"{where}.{name}", depth + 1) for name, each in definition.items()}
+        members = {name: compile_getter(item, f"{where}.{name}", depth + 1) for name, item in definition.items()}
         return _object_getter(members)
     return lambda _subject: definition
 

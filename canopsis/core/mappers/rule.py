@@ -211,7 +211,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
     """
     for where, document in _split_payload(payload):
         try:
-            ready = next((each for each in mappers.matching(document, now) if each.rule.is_for(source)), None)
+            ready = next((loaded for loaded in mappers.matching(document, now) if loaded.rule.is_for(source)), None)
             if ready is None:
                 yield MappedItem("", _no_mapper_error(mappers, source, where=where, payload=document))
             else:
@@ -224,7 +224,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
 def _split_payload(payload: object) -> list[tuple[str, object]]:
     """Return (label for errors, document) pairs: one per item if the payload is a list, else one for the payload."""
     if isinstance(payload, list):
-        return [(f"[{index}]", each) for index, each in enumerate(payload)]
+        return [(f"[{index}]", item) for index, item in enumerate(payload)]
     return [("payload", payload)]
 
 
@@ -240,19 +240,19 @@ def _no_mapper_error(mappers: Mappers, source: str, *, where: str, payload: obje
 
 def explain(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[dict[str, Any]]:
     """Dry-run the mappers on a payload. Yield a JSON report for each item: the mapper, and the event or the error."""
-    for each in map_payload(mappers, payload, source, now):
-        raw = {} if isinstance(each.found, InvalidEvent) else each.found
+    for result in map_payload(mappers, payload, source, now):
+        raw = {} if isinstance(result.found, InvalidEvent) else result.found
         report: dict[str, Any] = {}
         try:
-            if isinstance(each.found, InvalidEvent):
-                raise each.found
+            if isinstance(result.found, InvalidEvent):
+                raise result.found
             event = normalise(raw | TEST_SOURCE | ({"connector_name": source} if source else {}), now)
             report |= {"outcome": "accepted", "event": to_document(event), "reason": "; ".join(event.warnings)}
         except InvalidEvent as error:
             report |= {"outcome": "refused", "event": {}, "reason": str(error)}
         changes = {name: {"from": None, "to": _for_display(value)} for name, value in raw.items() if value is not None}
-        step = {"rule": each.mapper, "type": "mapper", "outcome": report["outcome"], "changes": changes}
-        yield report | {"trail": [step] if each.mapper else []}
+        step = {"rule": result.mapper, "type": "mapper", "outcome": report["outcome"], "changes": changes}
+        yield report | {"trail": [step] if result.mapper else []}
 
 
 def _for_display(value: object) -> object:

@@ -57,7 +57,7 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
             yield NOT_PARAMETER, term
         elif declared and not excludes:
             words = (plain if quoted is None else quoted).split(",")
-            yield name, ",".join(_parameter_value(name, names[declared], each) for each in words)
+            yield name, ",".join(_parameter_value(name, names[declared], word) for word in words)
         else:
             rest.append(found[0].replace('"', ""))
     if any(rest):
@@ -145,7 +145,7 @@ def all_words(text: str, fields: Collection[str], *, literal: bool = False) -> d
 
 def write(words: Collection[str]) -> str:
     """Join command-line arguments into one search, restoring the quotes around values that contain spaces."""
-    return " ".join(each if '"' in each else _ARGUMENT.sub(_with_quotes, each, count=1) for each in words)
+    return " ".join(word if '"' in word else _ARGUMENT.sub(_with_quotes, word, count=1) for word in words)
 
 
 def _with_quotes(found: re.Match[str]) -> str:

@@ -31,7 +31,7 @@ def find_ack_timeout(
 
     if event.alert_fingerprint and (target := find_target(event, alarm.alerts)):
         alarm = structs.replace(alarm, alerts=[target])
-    muted = [alarm, *(each for each in followers.get(alarm.id, ()) if each.state)]
+    muted = [alarm, *(follower for follower in followers.get(alarm.id, ()) if follower.state)]
     alerts = [alert for each in muted for alert in _alerts_to_match(each)]
     return min((timeout for rule, timeout in limiting if any(map(rule.matches, alerts))), default=None)
 

@@ -17,7 +17,9 @@ RESOLVED, NO_EVENTS = "resolve", "noevents"
 HAPPENINGS = (
     OPENED,
     *TRANSITION_STEP_TYPES.values(),
-    *sorted(each.name for each in EVENT_TYPES.values() if each.act and each.struct not in (Check, Regroup)),
+    *sorted(
+        declared.name for declared in EVENT_TYPES.values() if declared.act and declared.struct not in (Check, Regroup)
+    ),
     *(FLAPS, ENTER, LEAVE),
 )
 """The change types that a notification rule can subscribe to: ``opened``, and the types of an alarm's steps."""

@@ -162,7 +162,7 @@ class ReadinessCheck:
         if person is None:
             return "no-channel"
         audience = self.directory.audience(addresses, (), at)
-        if any(each.detail.startswith("alarm:") for each in audience.missing):
+        if any(obstacle.detail.startswith("alarm:") for obstacle in audience.missing):
             # Whom this contact reaches depends on the alarm.
             return None
 

@@ -64,7 +64,7 @@ class ShiftNotice(NamedTuple):
 
 def list_primary_shifts(rota: Rota, since: float, until: float) -> list[PrimaryShift]:
     found = []
-    for first, group in groupby(shifts.between(rota, since, until), lambda each: each.contacts[:1]):
+    for first, group in groupby(shifts.between(rota, since, until), lambda shift: shift.contacts[:1]):
         parts = list(group)
         if first:
             stop = parts[-1].stop if parts[-1].stop < until else inf
@@ -85,7 +85,7 @@ def announce_handover(
 
     lines = [f"Before: {names.get(known.contact, known.contact)}"] if known.contact else []
     lines += [f"Second on call: {names.get(contact, contact)}" for contact in shift.contacts[1:2]]
-    if successor := next((each for each in coming if each.contact != first), None):
+    if successor := next((shift for shift in coming if shift.contact != first), None):
         start = format_time(successor.start, zone_of(rota.timezone))
         lines.append(f"Next: {names.get(successor.contact, successor.contact)}, from {start}")
     subject = f"{names.get(first, first) or 'Nobody'} is now on call for {rota.name or rota.id}"
@@ -106,8 +106,8 @@ def notify_contact(
     ``coming`` has the contact's sorted shifts from ``now`` to ``horizon``.
     """
     # The record reaches a second past the next shift, so that an extension of that shift counts as a change.
-    until = min(next((each.stop + 1 for each in coming if each.start > now), inf), horizon)
-    record = KnownShifts(now, until, [each for each in coming if each.start < until])
+    until = min(next((shift.stop + 1 for shift in coming if shift.start > now), inf), horizon)
+    record = KnownShifts(now, until, [shift for shift in coming if shift.start < until])
     if known is None:
         return record, []
 
@@ -128,7 +128,7 @@ def notify_contact(
     name, notices = person.name or person.id, []
     has_moved = _clip(known.shifts, now, known.until) != _clip(coming, now, known.until)
     if has_moved:
-        key = f"moved {known.at} {[(each.rota, int(min(each.stop, known.until))) for each in record.shifts]}"
+        key = f"moved {known.at} {[(shift.rota, int(min(shift.stop, known.until))) for shift in record.shifts]}"
         text = f"New: {describe(record.shifts)}\nBefore: {describe(known.shifts)}"
         notices.append(ShiftNotice(key, f"The next on-call shift of {name} has changed", text))
 
@@ -143,13 +143,13 @@ def notify_contact(
             subject = f"Reminder: {name} is on call for {rota_name(shift)} from {start}"
             notices.append(ShiftNotice(key, subject, f"Shift: {describe([shift])}"))
 
-    has_begun = any(known.at < each.start <= now for each in known.shifts)
+    has_begun = any(known.at < shift.start <= now for shift in known.shifts)
     is_outdated = has_begun or not 0 <= now - known.at < _MAX_RECORD_AGE
     return (record if notices or is_outdated else known), notices
 
 
 def _clip(listed: Sequence[PrimaryShift], since: float, until: float) -> set[tuple[str, float, float]]:
-    clipped = ((each.rota, max(each.start, since), min(each.stop, until)) for each in listed)
+    clipped = ((shift.rota, max(shift.start, since), min(shift.stop, until)) for shift in listed)
     return {(rota, start, stop) for rota, start, stop in clipped if start < stop}
 
 

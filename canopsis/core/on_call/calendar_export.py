@@ -28,7 +28,7 @@ _Event = tuple[float, float, str, str]
 def of_rota(rota: Rota, names: Mapping[str, str], now: float) -> str:
     """Return an iCalendar file with a rota's primary shifts and gaps. ``names`` maps contact ids to display names."""
     events: list[_Event] = []
-    for (first, is_off), shifts in groupby(_shifts(rota, now), lambda each: (each.contacts[:1], _is_off(each))):
+    for (first, is_off), shifts in groupby(_shifts(rota, now), lambda shift: (shift.contacts[:1], _is_off(shift))):
         title = f"On call - {names.get(first[0], first[0])}" if first else NOBODY
         if not is_off:
             events.append(_event(rota, list(shifts), title))

@@ -73,7 +73,7 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
             problem = f"the shifts exceed a rota's limit of {MAX_OVERRIDES} overrides"
             raise InputError("days", "too many shifts", allowed, problem=problem, advice="Import fewer days (--days)")
     # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
-    ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
+    ranked.sort(key=lambda pair: (pair[0], pair[1].start, -pair[1].stop.timestamp()))
     reported_titles = {result.summary for result in results.values() if result.outcome != "skipped"}
     shown = [
         result
@@ -100,7 +100,7 @@ def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventI
 
 def _override(contact: str, period: Period, options: ImportOptions) -> Override:
     spend(_STEPS_PER_SHIFT)
-    start, stop = (datetime.fromtimestamp(each, UTC) for each in period)
+    start, stop = (datetime.fromtimestamp(moment, UTC) for moment in period)
     overrides = Override(contact=contact, start=start, stop=stop, place=options.place, by=options.by, imported=True)
     overrides.check()
     return overrides
@@ -129,7 +129,7 @@ def _guests_of(event: Component) -> Guests:
         elif str(line.params.get("ROLE", "")).upper() not in ("OPT-PARTICIPANT", "NON-PARTICIPANT"):
             expected.append(_guest(line))
     # Calendars list the organiser as an attendee. The organiser must not replace an attendee who declined.
-    invited = [each for each in expected if each.address not in organisers]
+    invited = [guest for guest in expected if guest.address not in organisers]
     return Guests(invited, declined, organisers=[] if invited or declined else expected)
 
 

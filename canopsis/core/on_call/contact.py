@@ -77,7 +77,7 @@ class Contact(ConfigObject, kw_only=True):
 
     def addresses(self) -> dict[str, str]:
         """Return the addresses in ``to`` and ``channels``, by field, such as ``channels[0].to``."""
-        of_channels = {f"channels[{index}].to": each.to for index, each in enumerate(self.channels)}
+        of_channels = {f"channels[{index}].to": channel.to for index, channel in enumerate(self.channels)}
         return {f"to[{index}]": text for index, text in enumerate(self.to)} | of_channels
 
     def reminder_leads(self) -> list[float]:

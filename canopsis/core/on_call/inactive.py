@@ -62,6 +62,6 @@ def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterato
 
 def _named_by(addresses: Iterable[str]) -> set[Dependent]:
     return {
-        Dependent("contact" if each.kind in ACCOUNT_KINDS else each.kind, each.name)
-        for each in map(address_of, addresses)
+        Dependent("contact" if address.kind in ACCOUNT_KINDS else address.kind, address.name)
+        for address in map(address_of, addresses)
     }

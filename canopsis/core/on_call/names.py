@@ -82,7 +82,7 @@ class ContactMatcher:
         self._known: dict[_Words, set[str]] = {}
         self._full_names: dict[str, _Words] = {}
         for contact in contacts:
-            addresses = [address_of(each) for each in contact.to]
+            addresses = [address_of(address) for address in contact.to]
             mails = [_words(address.name) for address in addresses if address.kind == "mail"]
             name = _words(contact.name)
             surname_first = name[1:] + name[:1]
@@ -113,7 +113,7 @@ class ContactMatcher:
         else:
             expected = "a contact's id, name or mail address"
             problem = f"{{value}} does not match {expected}"
-        shown = title or " ".join(each.address for each in (*guests.invited, *guests.declined, *guests.organisers))
+        shown = title or " ".join(guest.address for guest in (*guests.invited, *guests.declined, *guests.organisers))
         allowed = f"{expected}; say who is meant with names (--name 'NAME=CONTACT')"
         advice = "Correct the event, or map a name in it to a contact with 'names' (--name 'NAME=CONTACT')"
         raise InputError("event", shown, allowed, problem=problem, advice=advice)
@@ -218,12 +218,14 @@ def _neighbours(words: _Words, index: int) -> list[int]:
 
 
 def _may_be_name(word: str) -> bool:
-    return word not in _DUTY_WORDS and word not in _PARTICLES and not any(each.isdigit() for each in word)
+    return word not in _DUTY_WORDS and word not in _PARTICLES and not any(character.isdigit() for character in word)
 
 
 def _written_words(text: str) -> list[str]:
     """Split a text into words and remove accents. A mail address counts as one word."""
-    plain = "".join(each for each in unicodedata.normalize("NFKD", text) if not unicodedata.combining(each))
+    plain = "".join(
+        character for character in unicodedata.normalize("NFKD", text) if not unicodedata.combining(character)
+    )
     return _WORD.findall(plain)
 
 

@@ -38,7 +38,11 @@ def append_override(overrides: Sequence[Override], new: Override) -> list[Overri
 
 def find_overrides(overrides: Sequence[Override], name: str, now: float) -> list[Override]:
     """Return the current and future overrides with this id, or all imported ones for the id ``IMPORTED``."""
-    return [each for each in not_ended(overrides, now) if (each.imported if name == IMPORTED else id_of(each) == name)]
+    return [
+        override
+        for override in not_ended(overrides, now)
+        if (override.imported if name == IMPORTED else id_of(override) == name)
+    ]
 
 
 def remove_overrides(overrides: Sequence[Override], to_remove: Sequence[Override], now: float) -> list[Override]:
@@ -56,12 +60,12 @@ def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now
 
     Only the on-call positions (primary, secondary) that occur in ``new`` are affected.
     """
-    places, new_ids = {each.place for each in new}, set(map(id_of, new))
+    places, new_ids = {override.place for override in new}, set(map(id_of, new))
     others = [override for override in overrides if not override.imported or id_of(override) not in new_ids]
     kept = remove_overrides(
         others, [override for override in find_overrides(others, IMPORTED, now) if override.place in places], now
     )
-    return sorted([*kept, *new], key=lambda each: (bool(each.by), not each.imported))
+    return sorted([*kept, *new], key=lambda override: (bool(override.by), not override.imported))
 
 
 def prune_overrides(overrides: Sequence[Override], now: float) -> list[Override]:

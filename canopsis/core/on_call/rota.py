@@ -106,9 +106,9 @@ class Rota(ConfigObject, kw_only=True):
     def contacts(self, since: float = -inf) -> dict[str, str]:
         """Map each contact who may be on call after ``since`` to a rota field that lists them, like ``members[0]``."""
         substitutes = {
-            each.contact: f"overrides[{index}].contact"
-            for index, each in enumerate(self.overrides)
-            if each.stop.timestamp() > since
+            override.contact: f"overrides[{index}].contact"
+            for index, override in enumerate(self.overrides)
+            if override.stop.timestamp() > since
         }
         return substitutes | {member: f"members[{index}]" for index, member in enumerate(self.members)}
 

@@ -44,7 +44,7 @@ def on_call(rota: Rota, now: float) -> list[str]:
 
 def between(rota: Rota, since: float, until: float) -> Iterator[Shift]:
     """Yield the shifts and gaps of a rota in a time range, in order. The first and last are clipped to the range."""
-    for (contacts, reason), group in groupby(_pieces(rota, since, until), lambda each: (each.contacts, each.reason)):
+    for (contacts, reason), group in groupby(_pieces(rota, since, until), lambda piece: (piece.contacts, piece.reason)):
         pieces = list(group)
         yield Shift(pieces[0].start, pieces[-1].stop, contacts, reason)
 
@@ -87,7 +87,9 @@ def _override_intervals(
     overrides: Sequence[Override], since: float, until: float
 ) -> Iterator[tuple[float, list[Override]]]:
     """Split a time range wherever an override starts or ends. Yield each interval's end and its active overrides."""
-    edges = [(at.timestamp(), number) for number, each in enumerate(overrides) for at in (each.start, each.stop)]
+    edges = [
+        (at.timestamp(), number) for number, override in enumerate(overrides) for at in (override.start, override.stop)
+    ]
     spend(len(edges))
     active: set[int] = set()
     for at, number in sorted(edge for edge in edges if edge[0] < until):
@@ -129,6 +131,6 @@ def _apply_overrides(order: list[str], overrides: Sequence[Override]) -> list[st
     """Apply overrides to the on-call order. A replaced contact moves to the end, and can still be escalated to."""
     for place, contact in sorted({override.place: override.contact for override in overrides}.items()):
         if contact not in order[:place]:
-            later = [each for each in order[place:] if each != contact]
+            later = [member for member in order[place:] if member != contact]
             order = [*order[: place - 1], contact, *later, *order[place - 1 : place]]
     return order

@@ -66,7 +66,7 @@ def sum_pages(
     by_subject: SumsBySubject = defaultdict(Sums)
     owners = _owners(contacts)
     last_rung: dict[tuple[str, str], float] = {}
-    for page in sorted(pages, key=lambda each: each.sent):
+    for page in sorted(pages, key=lambda page: page.sent):
         contact = page.contact or owners.get(page.destination, "")
         receiver = receivers.get(page.destination)
         is_mail = "@" in page.destination or (receiver is not None and receiver.notifier == "mail")

@@ -64,11 +64,11 @@ def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) ->
         else texts["recovered_after"].format(time=time(recovered), duration=text_of(recovered - cause.created)),
         "followers": str(incident.follower_count),
         "business_services": ", ".join(
-            sorted({name for each in (cause, *incident.followers) for name in each.business_services or ()})
+            sorted({name for alarm in (cause, *incident.followers) for name in alarm.business_services or ()})
         ),
         "tickets": ", ".join(ticket.number for ticket in cause.tickets if ticket.number),
     }
-    entries = sorted(_entries(incident, texts), key=lambda each: each.at)
+    entries = sorted(_entries(incident, texts), key=lambda entry: entry.at)
     parts = [
         f"# {texts['title'].format(name=escape_markdown(alarm_name(cause)))}",
         "\n".join(f"- **{texts[name]}**: {escape_markdown(value)}" for name, value in facts.items() if value),

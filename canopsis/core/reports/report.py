@@ -105,7 +105,11 @@ class PeriodReport(msgspec.Struct, kw_only=True):
     @property
     def repair_figures(self) -> tuple[str, ...]:
         """The names of the figures about automatic runs, or none if neither period had such a run."""
-        return REPAIR_FIGURES if any(each and each.automatic_runs for each in (self.current, self.previous)) else ()
+        return (
+            REPAIR_FIGURES
+            if any(figures and figures.automatic_runs for figures in (self.current, self.previous))
+            else ()
+        )
 
     subject_name: Annotated[str, Meta(description="The name of the team or business service.")] = ""
     person_names: Annotated[dict[str, str], Meta(description="The names of the people in longest_outages.")] = {}
@@ -172,7 +176,7 @@ def build_report(
         for place, day in enumerate(request.period.days())
     ]
     outages = [outage for outage in current.outages if request.is_visible(outage.entity_id)]
-    outages.sort(key=lambda each: (each.start - (now if each.stop is None else each.stop), each.alarm_id))
+    outages.sort(key=lambda outage: (outage.start - (now if outage.stop is None else outage.stop), outage.alarm_id))
     noisiest = [
         NoisyCheck(
             entity_id=entity_id,

@@ -19,7 +19,7 @@ class Subject(NamedTuple):
     @classmethod
     def chosen(cls, *, team: str, site: str, business_service: str) -> Subject:
         """Return the team, site or business service to report on. Raises InputError if several are set."""
-        given = [cls(*each) for each in zip(KINDS, (team, site, business_service), strict=True) if each[1]]
+        given = [cls(*pair) for pair in zip(KINDS, (team, site, business_service), strict=True) if pair[1]]
         if len(given) > 1:
             raise InputError.conflict(given[1].kind, given[1].name, f"only one of {', '.join(KINDS)}", given[0].kind)
         return given[0] if given else cls()

@@ -141,8 +141,8 @@ def candidates_for_longest(outages: Iterable[LongOutage]) -> list[LongOutage]:
     lasting: list[LongOutage] = []
     for outage in outages:
         (lasting if outage.stop is None else ended).append(outage)
-    ended.sort(key=lambda each: (each.start - (each.stop or 0), each.alarm_id))
-    lasting.sort(key=lambda each: (each.start, each.alarm_id))
+    ended.sort(key=lambda outage: (outage.start - (outage.stop or 0), outage.alarm_id))
+    lasting.sort(key=lambda outage: (outage.start, outage.alarm_id))
     return ended[:MAX_OUTAGES] + lasting[:MAX_OUTAGES]
 
 

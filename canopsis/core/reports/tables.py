@@ -150,14 +150,14 @@ class _Writer:
 
         rows = [
             [
-                self.words["deleted"].format(name=each.current.name) if each.current.deleted else each.current.name,
-                _with_previous(each.current, each.previous, availability),
-                self._percent(each.current.target, "g"),
-                _with_previous(each.current, each.previous, lambda x: self._duration(x.seconds.down)),
-                result(each.current),
-                result(each.previous) if each.previous else UNKNOWN,
+                self.words["deleted"].format(name=row.current.name) if row.current.deleted else row.current.name,
+                _with_previous(row.current, row.previous, availability),
+                self._percent(row.current.target, "g"),
+                _with_previous(row.current, row.previous, lambda x: self._duration(x.seconds.down)),
+                result(row.current),
+                result(row.previous) if row.previous else UNKNOWN,
             ]
-            for each in self._report.sla
+            for row in self._report.sla
         ]
         return Table(self.words["sla"], self._list("sla_columns"), rows)
 

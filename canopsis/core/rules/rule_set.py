@@ -109,8 +109,10 @@ def build_rule_set(
             )
         except InvalidRule as error:
             refused.append(error)
-    compiled.sort(key=lambda each: (each.rule.priority, each.rule.id))
-    rules = tuple(each if each.place == place else replace(each, place=place) for place, each in enumerate(compiled))
+    compiled.sort(key=lambda loaded: (loaded.rule.priority, loaded.rule.id))
+    rules = tuple(
+        loaded if loaded.place == place else replace(loaded, place=place) for place, loaded in enumerate(compiled)
+    )
     selectors = [rule.rule.selector() for rule in rules]
     return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
 

@@ -41,12 +41,12 @@ def find_automatic_runbooks(alert: Alert, runbooks: Runbooks, *, automation: Aut
     if automation.stopped or _check_alarm(alert) or TEST_TAG in alert["tags"]:
         return []
     found = []
-    for each in runbooks.matching_any(_unmuted_subjects(alert), now):
-        arming = automation.runbooks.get(each.rule.id)
-        is_automatic = each.rule.automatic is not None and automation.mode_of(each.rule.id) != "suspended"
+    for loaded in runbooks.matching_any(_unmuted_subjects(alert), now):
+        arming = automation.runbooks.get(loaded.rule.id)
+        is_automatic = loaded.rule.automatic is not None and automation.mode_of(loaded.rule.id) != "suspended"
         # An alarm takes its time from its event, which many sources give in whole seconds.
         if is_automatic and arming is not None and alert["created"] >= int(max(arming.since, automation.since)):
-            found.append(each.rule)
+            found.append(loaded.rule)
     return found
 
 
@@ -93,7 +93,7 @@ def check_launch(
         return _check_blocking_fields(alert)
     if reason := _check_alarm(alert):
         return reason
-    if not any(each.rule.id == run.runbook for each in runbooks.matching_any(_unmuted_subjects(alert), now)):
+    if not any(loaded.rule.id == run.runbook for loaded in runbooks.matching_any(_unmuted_subjects(alert), now)):
         return "The runbook no longer matches the alarm."
     if run.labels and not _is_firing_unhandled(run.labels, alert):
         return "Its alert has ended, or somebody handles it."

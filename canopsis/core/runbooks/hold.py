@@ -29,7 +29,7 @@ def find_hold(
     """Return the hold on an alarm's first page, if it has or had one. ``runs`` are the alarm's automatic runs."""
     holds = [RepairHold(run.name, _end_of_hold(run, alarm, automation, now)) for run in runs if run.hold_until]
     if holds:
-        return max(holds, key=lambda each: each.until)
+        return max(holds, key=lambda hold: hold.until)
 
     changed_at = max([alarm.updated, *(step.t for step in alarm.steps[-1:])])
     if not automation.has_runner(now) or abs(now - changed_at) >= PLANNING_TIME:

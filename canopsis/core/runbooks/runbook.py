@@ -54,9 +54,9 @@ class RunbookStep(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit
 
 def _url_encoded(value: Any) -> Any:  # noqa: ANN401 - any JSON value
     if isinstance(value, Mapping):
-        return {name: _url_encoded(each) for name, each in value.items()}
+        return {name: _url_encoded(item) for name, item in value.items()}
     if isinstance(value, list):
-        return [_url_encoded(each) for each in value]
+        return [_url_encoded(item) for item in value]
     return quote(value, safe="") if isinstance(value, str) else value
 
 

@@ -178,7 +178,7 @@ def _set_output(run: Run, output: str | None) -> None:
         return
     run.step.output = output
     room = MAX_OUTPUT_BYTES
-    for step in sorted(run.steps, key=lambda each: (each is run.step, each.launched_at or 0.0), reverse=True):
+    for step in sorted(run.steps, key=lambda step: (step is run.step, step.launched_at or 0.0), reverse=True):
         kept = step.output.encode(errors="replace")[-room:] if room else b""
         step.output = kept.decode(errors="ignore")
         room -= len(kept)

@@ -21,7 +21,7 @@ _OUTCOMES = {
 
 def describe_repair(runs: Sequence[Run]) -> tuple[str, str]:
     """Return what an alarm's automatic runs have tried, and the end of the output. Both can be empty."""
-    run = max((each for each in runs if not each.is_dry_run), key=lambda each: each.launched_at or 0.0, default=None)
+    run = max((run for run in runs if not run.is_dry_run), key=lambda run: run.launched_at or 0.0, default=None)
     if run is None:
         return "", ""
     outcome = _OUTCOMES.get(run.state, "has no result yet")

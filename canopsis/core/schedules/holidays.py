@@ -20,10 +20,10 @@ _LEAP_YEAR = 2000
 
 def parse_holiday(text: str, field: str = "holidays") -> tuple[date, date, bool]:
     """Return the first and the last day of a holiday, and whether it recurs every year. Raises InputError."""
-    first, _, last = (each.strip() for each in text.partition("/"))
+    first, _, last = (part.strip() for part in text.partition("/"))
     is_yearly = len(first) == len("12-25") and not last
     try:
-        days = [date.fromisoformat(f"{_LEAP_YEAR}-{each}" if is_yearly else each) for each in (first, last or first)]
+        days = [date.fromisoformat(f"{_LEAP_YEAR}-{day}" if is_yearly else day) for day in (first, last or first)]
     except ValueError:
         raise InputError(field, text, _HOLIDAY_HINT) from None
     if days[1] < days[0]:

@@ -40,7 +40,10 @@ def _parse(text: str, field: str) -> tuple[tuple[str, ...], int, int]:
     if found is None or not found[0]:
         raise InputError(field, text, _ALLOWED)
     days = tuple(day for span in (found[1] or "mon-sun").split(",") for day in _days(span))
-    start, stop = (int(each[:-3]) * 3600 + int(each[-2:]) * 60 for each in (found[2] or "0:00", found[3] or "24:00"))
+    start, stop = (
+        int(clock_time[:-3]) * 3600 + int(clock_time[-2:]) * 60
+        for clock_time in (found[2] or "0:00", found[3] or "24:00")
+    )
     return days, start, stop if stop > start else stop + _SECONDS_PER_DAY
 
 

@@ -231,7 +231,7 @@ def _in_reference_year(first: datetime) -> datetime:
 
 
 def _numbers(text: str) -> list[int]:
-    return sorted({int(each) for each in text.split(",") if each})
+    return sorted({int(part) for part in text.split(",") if part})
 
 
 def _times_of_day(parts: Mapping[str, str], first: datetime) -> list[time]:

@@ -70,7 +70,7 @@ class Schedule:
         self._recurrence = Recurrence(rrule, first, zone)
         spend(_STEPS_PER_EXCEPTION * len(exceptions))
         self._skipped = _merge_ranges(
-            skipped_starts(each, f"exceptions[{index}]", zone) for index, each in enumerate(exceptions)
+            skipped_starts(exception, f"exceptions[{index}]", zone) for index, exception in enumerate(exceptions)
         )
 
     def at(self, now: float) -> Period | None:
@@ -159,7 +159,7 @@ def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, dat
             given = datetime.fromisoformat(text)
             wall = given if given.tzinfo is None else local(given.timestamp(), zone)
             return wall, wall
-        first, _, last = (each.strip() for each in text.partition("/"))
+        first, _, last = (part.strip() for part in text.partition("/"))
         days = date.fromisoformat(first), date.fromisoformat(last or first)
     except (ValueError, OverflowError):
         raise InputError(field, text, _EXCEPTION_HINT) from None

@@ -44,7 +44,7 @@ class Announcement(msgspec.Struct, frozen=True, kw_only=True):
 def announce_update(update: IncidentUpdate, all_updates: Sequence[IncidentUpdate]) -> Announcement:
     """Address an update to everybody whom its incident has concerned so far, so that they all learn of its end."""
     earlier = [each for each in all_updates if each.incident == update.incident and each.created <= update.created]
-    named = [[service.business_service for service in each.services] for each in (update, *earlier)]
+    named = [[service.business_service for service in posted.services] for posted in (update, *earlier)]
     services = sorted(set().union(*named)) if all(named) else []
     return Announcement(id=update.id, page=update.page, created=update.created, services=services, update=update)
 
@@ -65,7 +65,7 @@ def compare_work(
     announced: Sequence[PlannedWork], planned: Sequence[PlannedWork], now: float
 ) -> tuple[list[WorkChange], list[PlannedWork]]:
     """Return the changes to announce, and the work that subscribers know about afterwards."""
-    remaining = {each.window: each for each in announced if each.period.stop > now}
+    remaining = {announcement.window: announcement for announcement in announced if announcement.period.stop > now}
     changes, known = [], []
     for work in planned:
         previous = remaining.get(work.window)
@@ -79,5 +79,9 @@ def compare_work(
             known.append(work)
             changes.append(WorkChange("work_planned", work))
     # A window that is removed after its start was finished early, so it is not announced as cancelled.
-    cancelled = [WorkChange("work_cancelled", each) for each in remaining.values() if each.period.start > now]
+    cancelled = [
+        WorkChange("work_cancelled", announcement)
+        for announcement in remaining.values()
+        if announcement.period.start > now
+    ]
     return [*cancelled, *changes], known

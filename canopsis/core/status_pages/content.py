@@ -110,7 +110,7 @@ def build_row(
 ) -> ServiceRow:
     """Add what incidents say about a business service to its measured state and days."""
     # Just after midnight, cached days lack the new one.
-    cached = {each.day: each for each in days}
+    cached = {day.day: day for day in days}
     by_date = {day: cached.get(day) or Day(day, "no_data", Totals()) for day in spans}
     today = max(spans)
     reported: Condition = "operational"

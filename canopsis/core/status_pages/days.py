@@ -67,7 +67,7 @@ def summarise(history: History, day: date, span: Period) -> Day:
     All hours count, even those outside the SLA's service hours, because the public also notices an outage at night.
     """
     pieces = list(history.pieces(span)) if history.versions else []
-    totals = add_up(CountedTime(*each[:3]) for each in pieces)
+    totals = add_up(CountedTime(*piece[:3]) for piece in pieces)
     seconds: Counter[Condition] = Counter()
     for piece in pieces:
         seconds[_condition_of_piece(piece)] += int(piece.stop - piece.start)
@@ -77,12 +77,12 @@ def summarise(history: History, day: date, span: Period) -> Day:
     if seconds["no_data"] <= MAX_EVALUATION_GAP or seconds.keys() == {"no_data"}:
         del seconds["no_data"]
     del seconds["operational"]
-    down = outages(each for each in pieces if _condition_of_piece(each) == "outage")
+    down = outages(piece for piece in pieces if _condition_of_piece(piece) == "outage")
     return Day(
         day=day,
         condition=condition,
         totals=totals,
-        seconds=tuple((each, seconds[each]) for each in _WORST_FIRST if each in seconds),
+        seconds=tuple((status, seconds[status]) for status in _WORST_FIRST if status in seconds),
         outages=tuple(Period(each[0].start, each[-1].stop) for each in down),
     )
 

@@ -99,7 +99,7 @@ class StatusPage(ConfigObject, kw_only=True):
     @property
     def text_color(self) -> str:
         """Black or white, whichever is easier to read on ``color``."""
-        red, green, blue = (((each / 255 + 0.055) / 1.055) ** 2.4 for each in bytes.fromhex(self.color[1:]))
+        red, green, blue = (((channel / 255 + 0.055) / 1.055) ** 2.4 for channel in bytes.fromhex(self.color[1:]))
         luminance = 0.2126 * red + 0.7152 * green + 0.0722 * blue
         return "#000000" if luminance > _EQUAL_CONTRAST_LUMINANCE else "#ffffff"
 
@@ -120,12 +120,12 @@ class StatusPage(ConfigObject, kw_only=True):
         zone_of(self.timezone)
         if not is_name(self.title):
             raise InputError("title", self.title, NAMES)
-        for index, each in enumerate(self.services):
-            if not ID.fullmatch(each.business_service):
+        for index, shown in enumerate(self.services):
+            if not ID.fullmatch(shown.business_service):
                 allowed = "the id of a business service"
-                raise InputError(f"services[{index}].business_service", each.business_service, allowed)
-            if not is_name(each.name):
-                raise InputError(f"services[{index}].name", each.name, NAMES)
+                raise InputError(f"services[{index}].business_service", shown.business_service, allowed)
+            if not is_name(shown.name):
+                raise InputError(f"services[{index}].name", shown.name, NAMES)
         self._check_appearance()
         self._check_mail()
 

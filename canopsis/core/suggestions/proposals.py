@@ -51,14 +51,16 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
     """
     # A business service always follows its members, and its alarm is meant to stand alone.
     noisy = [alarm for alarm in alarms if not alarm.was_quiet and alarm.host != BUSINESS_SERVICES_HOST]
-    by_entity = _index(noisy, lambda each: each.entity_id)
+    by_entity = _index(noisy, lambda alarm: alarm.entity_id)
     found = [
         *filter(None, (_window(own, timezone, now) or _delay(own) for own in by_entity.values())),
         *_on_the_same_host(noisy),
         *_across_hosts(by_entity, parents),
     ]
-    useful = [each for each in found if each.replay.silenced]
-    return sorted(useful, key=lambda each: (-each.replay.pages_saved, -each.replay.silenced, each.id))
+    useful = [suggestion for suggestion in found if suggestion.replay.silenced]
+    return sorted(
+        useful, key=lambda suggestion: (-suggestion.replay.pages_saved, -suggestion.replay.silenced, suggestion.id)
+    )
 
 
 def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict[str, list[PastAlarm]]:
@@ -148,15 +150,15 @@ def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequenc
     return Evidence(
         subject=cause,
         followers=sorted(followers),
-        times=min(each.times for each in found),
+        times=min(suggestion.times for suggestion in found),
         out_of=found[0].out_of,
-        seconds=round(median(each.lag for each in found)),
+        seconds=round(median(suggestion.lag for suggestion in found)),
         same_host=same_host,
     )
 
 
 def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
-    by_service = _index((alarm for alarm in alarms if alarm.service is not None), lambda each: each.service or "")
+    by_service = _index((alarm for alarm in alarms if alarm.service is not None), lambda alarm: alarm.service or "")
     for found in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
         evidence = _evidence(found.cause, [found.follower], [found], same_host=True)
         selection = {"cause": {"resource": found.cause}, "pattern": {"resource": found.follower}}
@@ -178,7 +180,7 @@ def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> b
     """
     upstream = [follower.host]
     for host in upstream if cause.service is None else ():
-        upstream += [each for each in parents.get(host, ()) if each not in upstream]
+        upstream += [parent for parent in parents.get(host, ()) if parent not in upstream]
     return cause.host in upstream
 
 
@@ -209,9 +211,9 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
             by_rule[sequence.cause].append(sequence)
 
     for cause, found in as_parent.items():
-        parent_name, hosts = checks[cause].name, {checks[each.follower].host for each in found}
+        parent_name, hosts = checks[cause].name, {checks[suggestion.follower].host for suggestion in found}
         evidence = _evidence(parent_name, hosts, found, same_host=False)
-        paths = sorted(f"/entities/{quote(each.follower, safe='')}" for each in found)
+        paths = sorted(f"/entities/{quote(suggestion.follower, safe='')}" for suggestion in found)
         yield Suggestion(
             id=suggestion_id("parent", parent_name, cause),
             kind="parent",
@@ -221,8 +223,10 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
             requests=[SuggestedRequest("PATCH", path, {"parents": [parent_name]}) for path in paths],
         )
     for cause, found in by_rule.items():
-        followers = sorted(each.follower for each in found)
-        evidence = _evidence(checks[cause].name, (checks[each].name for each in followers), found, same_host=False)
+        followers = sorted(suggestion.follower for suggestion in found)
+        evidence = _evidence(
+            checks[cause].name, (checks[follower].name for follower in followers), found, same_host=False
+        )
         yield _rule_suggestion(
             "grouping",
             cause,

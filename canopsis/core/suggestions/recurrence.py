@@ -50,8 +50,8 @@ def find_recurrence(alarms: Sequence[PastAlarm], zone: ZoneInfo, now: float) -> 
     def wall_clock(moment: float) -> datetime:
         return local(moment, zone).replace(tzinfo=None)
 
-    onsets = {each: wall_clock(each.opened) for each in alarms}
-    minute, count = _busiest_minute([60 * each.hour + each.minute for each in onsets.values()])
+    onsets = {alarm: wall_clock(alarm.opened) for alarm in alarms}
+    minute, count = _busiest_minute([60 * onset.hour + onset.minute for onset in onsets.values()])
     if count < MIN_SHARE * len(alarms):
         return None
 
@@ -93,4 +93,4 @@ def _busiest_minute(minutes: Sequence[int]) -> tuple[int, int]:
         first: sum(counts[(first + later) % _DAY_MINUTES] for later in range(_SPREAD_MINUTES))
         for first in sorted(counts)
     }
-    return max(totals.items(), key=lambda each: each[1])
+    return max(totals.items(), key=lambda pair: pair[1])

@@ -27,7 +27,7 @@ from canopsis.core.schedules.zones import zone_of
 from canopsis.core.suggestions.history import PastAlarm, add_up_failures
 
 KINDS: dict[str, RuleKind[Any, Any]] = {
-    each.name: each for each in (delay_rule.KIND, grouping_rule.KIND, maintenance_window.KIND)
+    kind.name: kind for kind in (delay_rule.KIND, grouping_rule.KIND, maintenance_window.KIND)
 }
 
 MAX_EXAMPLES = 5
@@ -78,7 +78,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
     if isinstance(rule, GroupingRule):
         return _summarise(_grouped_by_rule(_rule_set(grouping_rule.KIND, rule), noisy))
     if isinstance(rule, MaintenanceWindow):
-        since = min((each.opened for each in noisy), default=None)
+        since = min((alarm.opened for alarm in noisy), default=None)
         window = rule if since is None else _begun_by(rule, since)
         return _summarise(_replay_windows(_rule_set(maintenance_window.KIND, window), noisy))
     return _summarise(_replay_delays(_rule_set(delay_rule.KIND, rule), alarms))
@@ -87,7 +87,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
 def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
     """Return how past alarms would have been grouped if ``parent`` had been the parent host of ``hosts``."""
     own = [alarm for alarm in alarms if not alarm.was_quiet and (alarm.host in hosts or alarm.name == parent)]
-    with_parent = {each: {**each.fields, "parents": [parent] if each.host in hosts else []} for each in own}
+    with_parent = {alarm: {**alarm.fields, "parents": [parent] if alarm.host in hosts else []} for alarm in own}
     return _summarise(_newly_grouped(RuleSet(), with_parent))
 
 
@@ -110,7 +110,7 @@ def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
         return window
     weeks = max(0, ceil((window.start.timestamp() - since) / _WEEK.total_seconds()))
     zone = zone_of(window.timezone)
-    start, stop = (each.astimezone(zone) - weeks * _WEEK for each in (window.start, window.stop))
+    start, stop = (moment.astimezone(zone) - weeks * _WEEK for moment in (window.start, window.stop))
     return structs.replace(window, start=start, stop=stop)
 
 
@@ -127,7 +127,7 @@ def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Out
     involved = (
         alarm for alarm in alarms if rule.rule.by == "host" or rule.matches(alarm.fields) or is_cause(alarm.fields)
     )
-    return _newly_grouped(rules, {each: each.fields for each in involved})
+    return _newly_grouped(rules, {alarm: alarm.fields for alarm in involved})
 
 
 def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
@@ -135,16 +135,16 @@ def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]])
 
     The change consists of grouping ``rules`` and of ``changed``, which maps each alarm to its proposed fields.
     """
-    anyway = _play(RuleSet(), {each: node_of(each.fields, RuleSet()) for each in changed})
-    outcomes = _play(rules, {each: node_of(fields, rules) for each, fields in changed.items()})
-    return (each for each in outcomes.items() if each[0] not in anyway)
+    anyway = _play(RuleSet(), {alarm: node_of(alarm.fields, RuleSet()) for alarm in changed})
+    outcomes = _play(rules, {alarm: node_of(fields, rules) for alarm, fields in changed.items()})
+    return (pair for pair in outcomes.items() if pair[0] not in anyway)
 
 
 def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
     """Return the past alarms that overlapped in time with a related alarm. Only these could have been grouped."""
     offered = {key for node in nodes.values() for key in (*node.offers, *node.shares)}
     by_key: dict[GroupingKey, list[PastAlarm]] = defaultdict(list)
-    for alarm in sorted(nodes, key=lambda each: each.opened):
+    for alarm in sorted(nodes, key=lambda alarm: alarm.opened):
         node = nodes[alarm]
         for key in offered.intersection((*node.offers, *node.wants, *node.shares)):
             by_key[key].append(alarm)
@@ -173,7 +173,7 @@ def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm,
 
     Returns the alarms that were grouped as soon as they opened, each with whether it stayed grouped while active.
     """
-    graph, by_id = CauseGraph(rules), {each.id: each for each in _able_to_group(nodes)}
+    graph, by_id = CauseGraph(rules), {alarm.id: alarm for alarm in _able_to_group(nodes)}
     followers: dict[PastAlarm, bool] = {}
 
     just_opened: set[PastAlarm] = set()
@@ -187,15 +187,15 @@ def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm,
         for name in graph.settle(now):
             if by_id[name] in followers and name in graph.nodes and graph.nodes[name].active and not has_cause(name):
                 followers[by_id[name]] = False
-        followers.update((each, True) for each in just_opened if has_cause(each.id))
+        followers.update((alarm, True) for alarm in just_opened if has_cause(alarm.id))
         just_opened.clear()
         changes = 0
 
     opens, ends, is_resolved = range(3)
     moments = [
-        (at, change, each.id)
-        for each in by_id.values()
-        for change, at in ((opens, each.opened), (ends, each.ended), (is_resolved, each.ended + _RESOLVE_DELAY))
+        (at, change, alarm.id)
+        for alarm in by_id.values()
+        for change, at in ((opens, alarm.opened), (ends, alarm.ended), (is_resolved, alarm.ended + _RESOLVE_DELAY))
     ]
     for now, change, alarm_id in sorted(moments):
         alarm = by_id[alarm_id]
@@ -221,8 +221,8 @@ def _summarise(outcomes: Iterator[_Outcome]) -> Replay:
     delayed = [alarm for alarm, is_silenced in ordered if not is_silenced]
     return Replay(
         silenced=len(silenced),
-        pages_saved=sum(each.pages for each in silenced),
-        silenced_but_handled=sum(each.touched for each in silenced),
+        pages_saved=sum(alarm.pages for alarm in silenced),
+        silenced_but_handled=sum(alarm.touched for alarm in silenced),
         delayed=len(delayed),
         silenced_examples=_examples(silenced),
         delayed_examples=_examples(delayed),

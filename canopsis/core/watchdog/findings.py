@@ -76,7 +76,9 @@ class Inspector:
         findings = Findings()
         instances = [engine for engine in status["engines"] if not engine.get("ended")]
         progressing = self._track_progress(instances, now)
-        findings.events_pass = any(each["_id"] in progressing and each.get("partitions") for each in instances)
+        findings.events_pass = any(
+            instance["_id"] in progressing and instance.get("partitions") for instance in instances
+        )
         if findings.events_pass:
             self._waiting_since = None
 
@@ -169,7 +171,7 @@ def _inspect_senders(instances: Sequence[Mapping[str, Any]], findings: Findings)
     """Add a failure to ``findings`` for notification senders that are running but whose periodic task fails."""
     senders = [instance for instance in instances if instance["alive"] and _SENDER in instance.get("engines", ())]
     # Another host takes over from a stuck sender. One whose beat fails with an error keeps its lease.
-    able_to_take_over = [each for each in senders if _SENDER not in each.get("stuck_beats", ())]
+    able_to_take_over = [sender for sender in senders if _SENDER not in sender.get("stuck_beats", ())]
     for sender in able_to_take_over or senders:
         if error := sender.get("beats", {}).get(_SENDER):
             findings.add(SITE, f"{program_of(sender)} on {sender['host']} sends no notifications: {error}; {_LOGS}")

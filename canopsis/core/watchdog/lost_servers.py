@@ -35,8 +35,8 @@ class LostServers:
     ) -> list[tuple[str, UnreachableServer]]:
         """Return (host name, server) for each server whose host seems down. ``silent_since`` has last heartbeats."""
         lost = [server for server in servers if not any(text in server.error.lower() for text in _HOST_IS_UP)]
-        self._lost_at = {each.address: self._lost_at.get(each.address, now) for each in lost}
-        return [(self._find_host(each.address, silent_since), each) for each in lost]
+        self._lost_at = {server.address: self._lost_at.get(server.address, now) for server in lost}
+        return [(self._find_host(server.address, silent_since), server) for server in lost]
 
     def _find_host(self, address: str, silent_since: Mapping[str, float]) -> str:
         lost_at = self._lost_at[address]

@@ -251,7 +251,7 @@ class AlarmEngine(Engine):
         ack_timeout = self._load_ack_timeout(events, ctx) if Ack in map(type, events) else None
         rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx), ack_timeout=ack_timeout)
         known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
-        unknown = sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET)
+        unknown = sorted(name for name, cached in known.items() if cached.alarm is None and cached.swings is UNSET)
         if unknown:
             found = ctx.ask(alarms.last_swings, unknown)
             for entity in unknown:

@@ -91,7 +91,7 @@ class AlarmGrouper:
         self._last_run = -inf
         suspects = [x["_id"] for x in found if x.get("followers")] if reload_all else self._without_cause(overdue)
         damaged = self._find_damaged(suspects, ctx)
-        read = self._update_graph((each for each in found if each["_id"] not in damaged), ids)
+        read = self._update_graph((alarm for alarm in found if alarm["_id"] not in damaged), ids)
         hosts = self._causes.hosts_behind_failed_parents()
         self._causes.set_ok_hosts(self._host_checks.find_ok_hosts(hosts, now, ctx))
         self._schedule_regroups(self._causes.settle(now), read, now)
@@ -128,7 +128,7 @@ class AlarmGrouper:
     def _find_damaged(self, alarm_ids: list[str], ctx: Context) -> set[str]:
         """Return the alarms that cannot be decoded. No event can change them, so they must not lead a group."""
         readable = ctx.ask(alarms.by_ids, alarm_ids, self._failed.attempt) if alarm_ids else []
-        return set(alarm_ids) - {each.id for each in readable}
+        return set(alarm_ids) - {alarm.id for alarm in readable}
 
     def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()
@@ -166,7 +166,7 @@ class AlarmGrouper:
         Events for root causes come last. A root cause stores how many alarms are grouped under it, so those are updated
         first. The followers of one cause stay together, because the sender reads a group in each round that touches it.
         """
-        due = [name for name, each in self._retries.items() if each.at == -inf or name in overdue]
+        due = [name for name, retry in self._retries.items() if retry.at == -inf or name in overdue]
         for name in due:
             retry = self._retries[name]
             self._retries[name] = _RegroupRetry(retry.since, at=now, pause=min(2 * retry.pause, MAX_PAUSE))

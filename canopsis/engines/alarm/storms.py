@@ -79,7 +79,7 @@ class StormLookups:
 
     def load(self, batch: Batch, changing: Sequence[Event], ctx: Context) -> StormBatch | None:
         """Return the hosts' state, or None if ``changing`` is no storm or no host has an alarm. Raises StoreError."""
-        checks = [each for each in changing if type(each) is Check]
+        checks = [event for event in changing if type(event) is Check]
         openings = [check for check in checks if check.state and self._memory[check.entity_id].alarm is None]
         if len(openings) < MIN_OPENINGS:
             return None
@@ -98,7 +98,7 @@ class StormLookups:
         opens_host_alarm = any(check.resource is None for check in openings)
         if not (host_alarms or opens_host_alarm) or is_upgrading(ctx):
             return None
-        host_alarms += self._find_alarms({each.cause.name for each in host_alarms if each.cause} - hosts, ctx)
+        host_alarms += self._find_alarms({alarm.cause.name for alarm in host_alarms if alarm.cause} - hosts, ctx)
         down_hosts = DownHosts(self._rules.current(ctx))
         for alarm in host_alarms:
             down_hosts.update(alarm)

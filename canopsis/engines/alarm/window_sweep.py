@@ -82,16 +82,18 @@ class WindowSweep:
         self._sweeps = [sweep for sweep in self._sweeps if sweep.due > now]
         # An alarm that cannot be compared is woken too, or a deleted window could go on muting it.
         stale = (
-            each
-            for each in found
-            if not self._failed.attempt(f"maintenance of alarm {each['_id']}", _is_current, each, windows, now)
+            alarm
+            for alarm in found
+            if not self._failed.attempt(f"maintenance of alarm {alarm['_id']}", _is_current, alarm, windows, now)
         )
         return [internal_event(Wake, each, now) for each in stale]
 
     def _compare(self, windows: Windows, now: float, *, from_scratch: bool) -> None:
-        periods = [(each.rule, period) for each, period in next_periods(windows, now, self._failed)]
+        periods = [(loaded.rule, period) for loaded, period in next_periods(windows, now, self._failed)]
         running = {window.id: (window, period) for window, period in periods if period.start <= now}
-        self._next_change = min((each.start if each.start > now else each.stop for _, each in periods), default=inf)
+        self._next_change = min(
+            (period.start if period.start > now else period.stop for _, period in periods), default=inf
+        )
         before = {} if from_scratch else self._running
         patterns = [window.selector() for name, (window, _) in running.items() if before.get(name) != running[name]]
         unfinished = [name for name, (_, period) in before.items() if period.stop > now]

@@ -63,7 +63,7 @@ class ChainProgress:
         times = [(arrived or {}).get(name, 0) for name in checkpoint_names(self._partitions)]
         if arrived is not None and now - min(times) > 2 * CHECKPOINT_INTERVAL:
             self._follow_older_workers(now, ctx)
-            times = [max(each, self._older_progress.get(partition, 0)) for partition, each in enumerate(times)]
+            times = [max(moment, self._older_progress.get(partition, 0)) for partition, moment in enumerate(times)]
         # A time in the future is from a clock that was ahead.
         processed = max(self.known_until, min(times) if max(times) <= now else 0)
         if processed > self.known_until:

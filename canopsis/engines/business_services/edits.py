@@ -26,11 +26,17 @@ class PendingEdit:
     """
 
     def __init__(self, definitions: Mapping[str, BusinessService], nodes: Mapping[str, Node]) -> None:
-        changed = [each for name, each in definitions.items() if name not in nodes or nodes[name].definition != each]
+        changed = [
+            definition
+            for name, definition in definitions.items()
+            if name not in nodes or nodes[name].definition != definition
+        ]
         self.graph = Graph(changed)
         self.deleted = nodes.keys() - definitions.keys()
         self.is_loaded = False
-        self._new_patterns = [pattern for each in changed for pattern in _new_patterns(each, nodes.get(each.id))]
+        self._new_patterns = [
+            pattern for definition in changed for pattern in _new_patterns(definition, nodes.get(definition.id))
+        ]
         self._filter: Condition | None = None
         self._search_after = "" if self._new_patterns else None
         """The id of the last entity that was searched, or None if no search is left to do."""

@@ -114,7 +114,7 @@ class _Evaluation:
         writes |= {sums.COLLECTION: daily_sums, proposals.COLLECTION: proposed, monitoring_gaps.COLLECTION: gaps}
         writes.setdefault(entities.COLLECTION, []).extend(tracker.take_updates())
         effects = Effects(
-            write={name: each for name, each in writes.items() if each},
+            write={name: operations for name, operations in writes.items() if operations},
             publish=to_the_chain([*events, *budget_events]),
         )
         if effects.publish:
@@ -137,7 +137,7 @@ class _Evaluation:
             token=ctx.new_id(),
             ran=second,
             interrupted=self._chain.interrupted,
-            revising_since=min((each.known_until for each in pending.values()), default=0),
+            revising_since=min((revision.known_until for revision in pending.values()), default=0),
         )
         return states.progress_update(self._progress, pending)
 

@@ -107,7 +107,7 @@ class MemberAlarms:
     ) -> None:
         @cache
         def had_windows() -> bool:
-            earliest = min(min(each.start, self._last_change(each.entity_id) or second) for each in changes)
+            earliest = min(min(change.start, self._last_change(change.entity_id) or second) for change in changes)
             return ctx.ask(histories.had_windows, Period(earliest, second + 1))
 
         lookups_left = LOOKUPS_PER_RUN

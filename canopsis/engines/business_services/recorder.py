@@ -179,8 +179,8 @@ class Recorder:
             own = business_service_entity(name)
             self._write(entities.COLLECTION, entity_timers.deletion([own, own + BUDGET_SUFFIX]))
             # A check that is still queued may yet open the alarm. This event follows it, and resolves that.
-            for each in (name, name + BUDGET_SUFFIX):
-                self._events[each] = internal_event(EntityDeleted, SOURCE | {"resource": each}, ctx.now)
+            for resource in (name, name + BUDGET_SUFFIX):
+                self._events[resource] = internal_event(EntityDeleted, SOURCE | {"resource": resource}, ctx.now)
             self._set_interval(name, second, NOT_EVALUATED)
             self._write(states.COLLECTION, Delete(name))
             if versions := self._failed.attempt(f"deleted business service {name}", ctx.ask, history.versions, [name]):

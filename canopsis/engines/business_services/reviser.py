@@ -68,7 +68,10 @@ class Reviser:
         """
         if not self.pending:
             return []
-        starts = {start: replay_start(self._journal, start) for start in {each.start for each in self.pending.values()}}
+        starts = {
+            start: replay_start(self._journal, start)
+            for start in {revision.start for revision in self.pending.values()}
+        }
         changes = ChangedInputs(self._graph, self._tracker.evidence, after=min(starts.values()))
         due: list[tuple[Node, PendingRevision]] = []
         for name, revision in self.pending.items():
@@ -106,7 +109,7 @@ class Reviser:
             self._graph, node, tracker.evidence, start=start, changed=changed, alarm_ids=tracker.alarm_ids
         )
         # The replay uses today's definitions and members, so it is exact only since they last changed.
-        edits = (self._journal.edited.get(each.definition.id, 0) for each in self._graph.contained(node))
+        edits = (self._journal.edited.get(child.definition.id, 0) for child in self._graph.contained(node))
         exact_since = max(self._journal.complete_since, *edits)
         open_since = max(start, exact_since, node.definition.terms.midnight(revision.known_until))
         recorder.rewrite(name, intervals_from(replayed, open_since), ctx)

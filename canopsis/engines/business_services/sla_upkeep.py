@@ -70,7 +70,7 @@ class SlaUpkeep:
     def _budget_events(
         self, services: Sequence[BusinessService], versions: Versions, now: float, ctx: Context
     ) -> list[Event]:
-        watched = [each.id for each in services if each.sla and each.sla.target and each.sla.burn_alarm]
+        watched = [service.id for service in services if service.sla and service.sla.target and service.sla.burn_alarm]
         last_day = Period(int(now) - BURN_SECONDS, int(now))
         spans = [(name, Period(max(last_day.start, versions[name][0].since), last_day.stop)) for name in watched]
         measured = ctx.ask(sums.measure, spans, versions, now) if spans else []

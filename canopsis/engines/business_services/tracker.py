@@ -164,7 +164,9 @@ class MemberTracker:
         self._node_of_entity = {node.definition.entity_id: node for node in self.graph.nodes.values()}
         # For each business service: its own importance and that of all that contain it, by id.
         self._importances = {
-            node: {each.definition.id: each.definition.importance for each in self.graph.containing([node])}
+            node: {
+                container.definition.id: container.definition.importance for container in self.graph.containing([node])
+            }
             for node in self.graph.nodes.values()
         }
         for entity_id in self.graph.listed.keys() - self.evidence.sources.keys():

@@ -33,7 +33,7 @@ class Downtimes:
         """For each ``downtime`` event in ``effects.forward``, add a write that saves its maintenance window."""
         if not self._ids:
             return
-        usable = {name: each for name, each in self._stored.items() if "unusable" not in each}
+        usable = {name: document for name, document in self._stored.items() if "unusable" not in document}
         before = {name: parse(MaintenanceWindow, rules.without_metadata(each)) for name, each in usable.items()}
         after, authors = dict(before), {}
         for event in effects.forward:

@@ -38,8 +38,10 @@ DISABLED, DELETED = "the entity is disabled", "the entity was deleted"
 Seen = tuple[str, str, str]
 """A tuple of entity id, connector and connector name."""
 
-_INTERNAL = frozenset(each.struct for each in EVENT_TYPES.values() if not each.from_sources)
-_NOT_ACTIONS = frozenset(each.struct for each in EVENT_TYPES.values() if not issubclass(each.struct, Action))
+_INTERNAL = frozenset(declared.struct for declared in EVENT_TYPES.values() if not declared.from_sources)
+_NOT_ACTIONS = frozenset(
+    declared.struct for declared in EVENT_TYPES.values() if not issubclass(declared.struct, Action)
+)
 _SIGNS_OF_LIFE = _NOT_ACTIONS - _INTERNAL
 """The event types that prove that their source and their entity are alive."""
 

@@ -108,8 +108,8 @@ class KnownEntities:
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Evict the entities of ``partitions`` from the cache, or all entities if it is None."""
         if partitions is None:
-            for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._own_watch):
-                each.clear()
+            for cache in (self.facts, self.own, self.pinned, self.watched, self._pins, self._own_watch):
+                cache.clear()
             return
         # Keep their own metadata until it is reloaded, because services in other partitions inherit it.
         for name in [name for name in self.facts if partition_of(name, self._partitions) in partitions]:

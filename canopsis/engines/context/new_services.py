@@ -62,11 +62,11 @@ def read_lists(ctx: Context, failed: FailedItems, *, now: float, awake_since: fl
     items, done = ctx.ask(read, change_feed.NEW_SERVICES, enough=MAX_PER_BEAT, now=now)
     if not done:
         return NewServices()
-    listed = [each for each in items if each is not _UNREADABLE]
-    existing = ctx.ask(entity_timers.find_existing, [each.entity_id for each in listed])
-    missing = [each for each in listed if each.entity_id not in existing]
-    if awaited := [each for each in missing if now - max(each.listed_at, awake_since) < MAX_WAIT]:
-        age = now - max(each.listed_at for each in awaited)
+    listed = [item for item in items if item is not _UNREADABLE]
+    existing = ctx.ask(entity_timers.find_existing, [service.entity_id for service in listed])
+    missing = [service for service in listed if service.entity_id not in existing]
+    if awaited := [service for service in missing if now - max(service.listed_at, awake_since) < MAX_WAIT]:
+        age = now - max(service.listed_at for service in awaited)
         delay = min(max(age, 0.5), MAX_RETRY_DELAY)
         retry = change_feed.insert_postponed(awaited, ctx.new_id(), now, delay=delay, topic=change_feed.NEW_SERVICES)
         done = [retry, *done]

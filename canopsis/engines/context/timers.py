@@ -65,11 +65,11 @@ class EntityTimers:
         scanned, advance = self._scan_next_page(progress, now, ctx)
         due, heirs = self._due(now, ctx)
         # Skip scanned entities that have a pending event: they are due anyway, and are handled in that order.
-        documents = [*{each["_id"]: each for each in (*filterfalse(_has_pending_event, scanned), *due)}.values()]
+        documents = [*{entity["_id"]: entity for entity in (*filterfalse(_has_pending_event, scanned), *due)}.values()]
         operations, skipped = self._check_entities(documents, progress, now, ctx)
         # A skipped entity stays due, and would otherwise be announced again in every run.
-        due = [each for each in due if each["_id"] not in skipped and self._find_names(each)]
-        changed_hosts = [names_in(each["_id"])[1] for each in due if _is_changed_host(each)]
+        due = [entity for entity in due if entity["_id"] not in skipped and self._find_names(entity)]
+        changed_hosts = [names_in(entity["_id"])[1] for entity in due if _is_changed_host(entity)]
         if changed_hosts and self._monitor.gives_teams_to_services:
             operations.append(entity_timers.wake_watched_services(changed_hosts))
         if created.has_gap:
@@ -81,7 +81,7 @@ class EntityTimers:
             advance["heartbeats"] = self._monitor.heartbeats_version
             effects.write = {entities.COLLECTION: self._heartbeat_writes(now, ctx)}
         # Entities that are due only for a silence check have not changed.
-        edited = [*(each["_id"] for each in due if each["wake_at"] == DUE_NOW), *(heir["_id"] for heir in heirs)]
+        edited = [*(entity["_id"] for entity in due if entity["wake_at"] == DUE_NOW), *(heir["_id"] for heir in heirs)]
         edited += created.ids
         has_consumer = bool(edited) and ctx.ask(change_feed.is_subscribed, now)
         if has_consumer:
@@ -105,7 +105,7 @@ class EntityTimers:
         keep up with the resulting events.
         """
         found = ctx.ask(entity_timers.find_due, now, self._limit)
-        hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
+        hosts = {entity["_id"]: names_in(entity["_id"])[1] for entity in found if _is_changed_host(entity)}
         services_by_host: dict[str, list[Document]] = {}
         for entity in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
             if names := self._find_names(entity):
@@ -139,7 +139,7 @@ class EntityTimers:
         existing = [document for document in documents if not document.get("deleted")]
         stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
         check = partial(self._monitor.check_entity, stored=stored, now=now, awake_since=progress.since, ctx=ctx)
-        changes = [(each, self._failed.attempt(f"entity {each['_id']}", check, each)) for each in existing]
+        changes = [(entity, self._failed.attempt(f"entity {entity['_id']}", check, entity)) for entity in existing]
         operations = entity_timers.updates_if_unchanged((each, fields) for each, fields in changes if fields)
         operations += [entity_timers.removal_write(document) for document in documents if document.get("deleted")]
         return operations, {each["_id"] for each, fields in changes if fields is None}
@@ -150,7 +150,10 @@ class EntityTimers:
         This detects a job that never sends its first ping.
         """
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
-        names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
+        names = (
+            source | {"component": heartbeat.component, "resource": heartbeat.id}
+            for heartbeat in self._monitor.heartbeats
+        )
         facts = [fact for name in names for fact in entities_of(internal_event(Check, name, now))]
         writes = EntityWrites(now)
         writes.register(facts, ctx.ask(entities.by_ids, sorted({fact.id for fact in facts})))
@@ -170,15 +173,15 @@ def _has_pending_event(document: Document) -> bool:
 
 
 def _events(due: Sequence[Document], heirs: Sequence[Document], now: float) -> Iterator[Event]:
-    changed = {each["_id"]: each for each in due if _is_changed(each)}
+    changed = {entity["_id"]: entity for entity in due if _is_changed(entity)}
     for heir in heirs:
         if heir["_id"] not in changed:
             yield structs.replace(internal_event(EntityUpdated, _names(heir), now), extra={INHERITED: True})
-    for each in changed.values():
-        yield internal_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
-    for each in due:
-        if each.get("announce") and not each.get("deleted"):
-            yield structs.replace(internal_event(NoEvents, _names(each), now), extra={WATCHED: each["_id"]})
+    for entity in changed.values():
+        yield internal_event(EntityDeleted if entity.get("deleted") else EntityUpdated, _names(entity), now)
+    for entity in due:
+        if entity.get("announce") and not entity.get("deleted"):
+            yield structs.replace(internal_event(NoEvents, _names(entity), now), extra={WATCHED: entity["_id"]})
 
 
 def _names(document: Document) -> Document:

@@ -49,7 +49,7 @@ class EntityWrites:
 
     def new_service_ids(self) -> list[str]:
         """Return the ids of the services that are inserted without any metadata to announce."""
-        return [name for name, each in self._upserts.items() if each.new and each.new["type"] == "resource"]
+        return [name for name, upsert in self._upserts.items() if upsert.new and upsert.new["type"] == "resource"]
 
     def omit_timers(self, entity_ids: Iterable[str]) -> None:
         """Insert these entities without a timer. One that turns out to exist already still gets it."""

@@ -67,7 +67,7 @@ class JobRunner(Engine):
         active = [run for run in ctx.ask(runs.find_active, self.failed_items.attempt) if run.id not in self._threads]
         saved_jobs = ctx.ask(jobs.by_ids, {run.step.job for run in active}) if active else {}
         # A storm of automatic runs must not keep a person waiting.
-        for run in sorted(active, key=lambda each: each.is_automatic):
+        for run in sorted(active, key=lambda run: run.is_automatic):
             if monotonic() > deadline or self._stopping.is_set():
                 break
             advance = self._recover if run.state in LAUNCHED_STATES else self._launch_if_due

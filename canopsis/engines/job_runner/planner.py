@@ -34,14 +34,14 @@ class RunPlanner:
         since = {name: arming.since for name, arming in automation.runbooks.items() if arming.mode != "suspended"}
         active = [rule.rule for rule in runbooks.rules if rule.rule.id in since and rule.is_active(ctx.now)]
         # When the schedule of a runbook begins, it can match an alarm that has not changed.
-        if (active_ids := [each.id for each in active]) != self._active_ids:
+        if (active_ids := [run.id for run in active]) != self._active_ids:
             self._active_ids, self._revisions = active_ids, {}
         if automation.stopped or not active or 0 <= ctx.now - self._searched_at < SEARCH_INTERVAL:
             return
         self._searched_at = ctx.now
 
         oldest = int(max(automation.since, min(since.values())))
-        revisions = ctx.ask(candidates.find_revisions, [each.selector() for each in active], oldest)
+        revisions = ctx.ask(candidates.find_revisions, [run.selector() for run in active], oldest)
         self._revisions = dict(self._revisions.items() & revisions.items())
         deadline = monotonic() + MAX_PLANNING_SECONDS
         for alarm_id, revision in revisions.items():

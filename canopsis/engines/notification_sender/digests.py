@@ -32,7 +32,7 @@ class Digests:
 
     def held_back(self) -> set[str]:
         """Return the ids of the alarms in unsent digests. Newer messages about them must wait."""
-        return {alarm for each in self._waiting() for alarm in each.alarms}
+        return {alarm for digest in self._waiting() for alarm in digest.alarms}
 
     def claim(self, due: float, until: float) -> ClaimedNotification | None:
         """Lock and return the first digest (combined message) due by ``due``, or None. The lock lasts to ``until``.

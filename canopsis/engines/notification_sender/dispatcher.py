@@ -103,7 +103,9 @@ class Dispatcher:
         if postponed:
             entry = change_feed.insert_postponed(postponed, ctx.new_id(), now, delay=RETRY_SECONDS)
             effects.write[change_feed.COLLECTION] = [entry]
-        if followers := self._followers_of_new_failures({*due, *(each.alarm_id for each in postponed)}, decided, ctx):
+        if followers := self._followers_of_new_failures(
+            {*due, *(change.alarm_id for change in postponed)}, decided, ctx
+        ):
             entry = change_feed.insert_postponed(followers, ctx.new_id(), now, delay=0)
             effects.write.setdefault(change_feed.COLLECTION, []).append(entry)
         if len(changes) < len(unread.changes):
@@ -174,7 +176,7 @@ class Dispatcher:
         alarm_ids = sorted(woken.union(change.alarm_id for change in changes))
         attempts = self._failed.attempt_batch("notifications of alarm", alarm_ids, decide)
         # Alarms of one group affect each other, so those that passed one at a time need a common round.
-        return attempts[0] if len(attempts) == 1 else decide([each for ids, _ in attempts for each in ids])
+        return attempts[0] if len(attempts) == 1 else decide([alarm_id for ids, _ in attempts for alarm_id in ids])
 
     def _current_directory(self, ctx: Context) -> Directory:
         declared = self._declared.current(ctx, fresh=True)

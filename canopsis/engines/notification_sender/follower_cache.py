@@ -51,6 +51,6 @@ class FollowerCache:
         for name, group in self._groups.items():
             for alarm_id in group.keys() & alarm_ids_by_rule.get(name.rpartition("/")[2], set()):
                 del group[alarm_id]
-        for under, problem in database.ask(notices.followers_among, [each.id for each in self._written]):
+        for under, problem in database.ask(notices.followers_among, [notice.id for notice in self._written]):
             if under in self._groups:
                 self._groups[under][problem.alarm_id] = problem

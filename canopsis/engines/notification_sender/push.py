@@ -56,7 +56,7 @@ class PushSender:
         """Push a message to every device that does not have it yet. Raises DeliveryError, StoreError."""
         if not self._screen_url:
             raise DeliveryError("Push needs the console address. Set it under Notification settings.", again=False)
-        devices = [each for each in self._list_devices() if each.id not in message.reached]
+        devices = [device for device in self._list_devices() if device.id not in message.reached]
         site_key = self.ctx.ask(push.ensure_key, generate_site_key)
         # Not from the sender's cache, so that a change of the list applies at once.
         settings = self.ctx.ask(rules.get, notification_settings.KIND.name, notification_settings.DEFAULT) or {}
@@ -77,7 +77,7 @@ class PushSender:
         receipt = "; ".join(results)
         # Once a device has the message, the others get one more attempt. More would hold back that device's next ones.
         if temporary_errors and not message.reached:
-            after = 0.0 if reached else min(each.after for each in temporary_errors)
+            after = 0.0 if reached else min(error.after for error in temporary_errors)
             raise DeliveryError(receipt, again=True, after=after, reached=reached)
         if not reached and not message.reached:
             raise DeliveryError(receipt, again=False)

@@ -70,7 +70,7 @@ class RoundRunbooks:
             if not alarm.open or not alarm.state:
                 continue
             names = tuple(
-                each.rule.title for each in self._runbooks.matching_any(subjects_of(snapshot_alert(alarm)), now)
+                loaded.rule.title for loaded in self._runbooks.matching_any(subjects_of(snapshot_alert(alarm)), now)
             )
             repair, output = describe_repair(self._runs.get(alarm.id, ()))
             message.context = structs.replace(

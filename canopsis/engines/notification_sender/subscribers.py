@@ -97,8 +97,8 @@ class SubscriberMailer:
         if is_unused or not self.is_idle:
             return
         self._last_started = snapshot.began
-        pages = [each for each in self._pages.current(snapshot.ctx)[KIND.name].values() if each.subscriptions]
-        self._progress = {each.id: self._progress.get(each.id, _PageProgress()) for each in pages}
+        pages = [page for page in self._pages.current(snapshot.ctx)[KIND.name].values() if page.subscriptions]
+        self._progress = {page.id: self._progress.get(page.id, _PageProgress()) for page in pages}
         for page in sorted(pages, key=lambda page: page.mails_per_minute):
             # The pages of one mail server share the highest of their rates.
             server_pacer = self._server_pacers.setdefault(page.mail_server, _Pacer())
@@ -157,7 +157,7 @@ class _PageTurn:
             return
         stored = self._ask(announcements.read_work, page.id)
         # Removing a service from the page does not cancel its work.
-        announced = [each for each in stored if page.names_of(each.services)]
+        announced = [update for update in stored if page.names_of(update.services)]
         windows = self._ask(planned_work.windows_naming, page.service_ids, now)
         changes, known = compare_work(announced, next_work(page, windows, now), now)
         for change in changes:

@@ -58,7 +58,7 @@ class ShiftNotices:
         if self._is_unused or self._finished_minute == now // 60:
             return None
 
-        checks = {f"rota {key}": partial(self._check_rota, each) for key, each in self._rotas.items() if each.announce}
+        checks = {f"rota {key}": partial(self._check_rota, rota) for key, rota in self._rotas.items() if rota.announce}
         rotas_of = _group_by_contact(self._rotas, now)
         for person in declared["contact"].values():
             if person.remind:
@@ -70,7 +70,7 @@ class ShiftNotices:
             if (decision := self._failed.attempt(f"shift notices of {owner}", check, records.get(owner), now))
         }
         updates: list[Operation] = [shift_notices.build_delete(owner) for owner in records.keys() - checks.keys()]
-        updates += [shift_notices.build_upsert(owner, each.record) for owner, each in decisions.items()]
+        updates += [shift_notices.build_upsert(owner, decision.record) for owner, decision in decisions.items()]
         if not updates:
             # Only a run that finds nothing to do finishes the minute, because the writes of another run may fail.
             self._finished_minute, self._is_unused = now // 60, not checks
@@ -86,11 +86,11 @@ class ShiftNotices:
     def _list_coming_shifts(self, rota: Rota, now: float) -> list[PrimaryShift]:
         if rota.id not in self._shifts:
             self._shifts[rota.id] = list_primary_shifts(rota, self._cached_at, self._cached_at + LOOKAHEAD)
-        return [each for each in self._shifts[rota.id] if each.stop > now]
+        return [shift for shift in self._shifts[rota.id] if shift.stop > now]
 
     def _check_rota(self, rota: Rota, stored: Document | None, now: float) -> _Decision | None:
         known = msgspec.convert(stored, KnownPrimary) if stored else None
-        names = {key: each.name or key for key, each in self._declared["contact"].items()}
+        names = {key: contact.name or key for key, contact in self._declared["contact"].items()}
         coming = self._list_coming_shifts(rota, now)
         record, notices = announce_handover(rota, known, coming=coming, names=names, now=now)
         return None if record == known else _Decision(record, notices, rota.announce)
@@ -103,7 +103,7 @@ class ShiftNotices:
         record, notices = notify_contact(
             person,
             known,
-            coming=sorted(each for each in coming if each.contact == person.id),
+            coming=sorted(shift for shift in coming if shift.contact == person.id),
             rotas=self._rotas,
             now=now,
             # Another host may take over with an older cache, which must still reach this far.

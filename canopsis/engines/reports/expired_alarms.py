@@ -81,8 +81,8 @@ class RetentionSweep:
             return Effects()
 
         by_day: dict[date, list[str]] = defaultdict(list)
-        for each in expired:
-            by_day[local(each["created"], settings.zone).date()].append(each["_id"])
+        for alarm in expired:
+            by_day[local(alarm["created"], settings.zone).date()].append(alarm["_id"])
         archives = (
             self._failed.attempt(f"expired alarms of {day}", _archive_write, day, alarm_ids, settings, ctx)
             for day, alarm_ids in by_day.items()

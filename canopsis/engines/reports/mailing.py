@@ -64,5 +64,7 @@ def _outbox_entry(schedule: ReportSchedule, request: ReportRequest, occasion: st
         subject=" ".join(f"{document.title}, {document.period}".split()),
         text=document.summary(),
         query={"period": request.period.name} | request.subject.as_filter(),
-        attachments=[export(report, people, each, schedule.language) for each in dict.fromkeys(schedule.formats)],
+        attachments=[
+            export(report, people, file_format, schedule.language) for file_format in dict.fromkeys(schedule.formats)
+        ],
     )

@@ -37,7 +37,9 @@ class Conversion(msgspec.Struct):
     skipped: Annotated[int, msgspec.Meta(description="The number of invalid parts that are left out; see notes.")] = 0
 
     def add(self, service_id: str, fields: dict[str, Any]) -> None:
-        self.items.append({"kind": KIND.name, "id": service_id} | {name: each for name, each in fields.items() if each})
+        self.items.append(
+            {"kind": KIND.name, "id": service_id} | {name: value for name, value in fields.items() if value}
+        )
 
     def note(self, where: str, text: str) -> None:
         self.notes.append(ConversionNote(where, text))
@@ -66,9 +68,9 @@ class Conversion(msgspec.Struct):
             if by_id.setdefault(item["id"], item) is not item:
                 self.skip(item["id"], "an earlier file has a business service with this id; rename one of them")
         unchecked = list(by_id.values())
-        while dropped := {each["id"] for each in unchecked if not self._is_valid(each)}:
-            by_id = {key: each for key, each in by_id.items() if key not in dropped}
-            unchecked = [each for each in by_id.values() if self._remove_members(each, dropped)]
+        while dropped := {service["id"] for service in unchecked if not self._is_valid(service)}:
+            by_id = {key: service for key, service in by_id.items() if key not in dropped}
+            unchecked = [service for service in by_id.values() if self._remove_members(service, dropped)]
         self.items = list(by_id.values())
 
     def _is_valid(self, item: dict[str, Any]) -> bool:
@@ -99,7 +101,9 @@ def id_from(name: str, *, with_checksum: bool = False) -> str:
 
     If anything else has to change, or with ``with_checksum``, a checksum of the name is appended to keep names apart.
     """
-    unaccented = "".join(each for each in unicodedata.normalize("NFKD", name) if not unicodedata.combining(each))
+    unaccented = "".join(
+        character for character in unicodedata.normalize("NFKD", name) if not unicodedata.combining(character)
+    )
     spaced = "-".join(unaccented.split())
     valid = re.sub(r"[^A-Za-z0-9_.-]+", "-", spaced)
     if valid == spaced and 0 < len(valid) <= _MAX_ID and not with_checksum:

@@ -40,7 +40,7 @@ def convert(files: Sequence[SourceFile]) -> Conversion:
     icinga.read(processes, found)
     found.drop_invalid()
 
-    names = [each.name for each in files]
+    names = [file.name for file in files]
     allowed = "files that define at least one node or service"
     if not found.items and found.skipped:
         first = next(note for note in found.notes if note.text.startswith(LEFT_OUT))

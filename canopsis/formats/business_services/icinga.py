@@ -156,7 +156,7 @@ def _node(process: str, name: str, value: str, *, where: str) -> _Node:
         problem = "{value} uses + without a count"
         advice = "Put one first, as in 2 of: a + b + c"
         raise InputError(name, value, "N of: before members that + joins", problem=problem, advice=advice)
-    parts = (each.strip() for each in _OPERATOR.split(at_least[2] if at_least else value))
+    parts = (part.strip() for part in _OPERATOR.split(at_least[2] if at_least else value))
     return _Node(
         where=where,
         fields={"name": name},
@@ -190,14 +190,14 @@ def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where
             raise InputError.not_found(keyword, name, "a node that the file defines")
         return nodes[_unescape(name)]
 
-    parts = [each.strip() for each in _SEMICOLON.split(value, 2 if keyword == "display" else 1)]
+    parts = [part.strip() for part in _SEMICOLON.split(value, 2 if keyword == "display" else 1)]
     if keyword == "display" and len(parts) > 1:
         label = "".join(parts[2:]).replace("_", " ")
         node_named(parts[1]).fields |= {"name": label} if label else {}
     elif keyword == "info_url" and len(parts) > 1:
         node_named(parts[0]).fields["description"] = parts[1]
     elif keyword == "state_overrides":
-        name, *overrides = (each.strip() for each in re.split(r"(?<!\\)!", value))
+        name, *overrides = (part.strip() for part in re.split(r"(?<!\\)!", value))
         members = node_named(name).members
         for override in overrides:
             with found.skipping(where):

@@ -131,10 +131,10 @@ def read(file_name: str, text: str, found: Conversion) -> None:
     export = _decode(text)
     services = _valid_items(export.services, _Service, file_name, found)
     slas = _valid_items(export.slas, _Sla, file_name, found)
-    by_id = {each.serviceid: each for each in services}
-    uses = Counter(id_from(each.name) for each in services)
+    by_id = {service.serviceid: service for service in services}
+    uses = Counter(id_from(service.name) for service in services)
     ids = {key: id_from(x.name if uses[id_from(x.name)] == 1 else f"{x.name} {key}") for key, x in by_id.items()}
-    if any(each.problem_tags for each in services):
+    if any(service.problem_tags for service in services):
         found.note(file_name, "Six severities become two: High and Disaster are critical, the others a warning.")
         found.note(file_name, f"Problem tags are matched in {TAGS_FIELD}, which each new problem fills in.")
     for key, service in by_id.items():
@@ -175,7 +175,7 @@ def _leaf(service: _Service) -> dict[str, Any]:
 
 
 def _tag_expression(tag: _Tag) -> str:
-    name, value = (re.sub(r"([\\.^$*+?()\[\]{}|])", r"\\\1", each) for each in (tag.tag, tag.value))
+    name, value = (re.sub(r"([\\.^$*+?()\[\]{}|])", r"\\\1", text) for text in (tag.tag, tag.value))
     return f"(^|, ){name}:[^,]*{value}" if tag.operator == _CONTAINS else f"(^|, ){name}:{value}(,|$)"
 
 
@@ -199,9 +199,9 @@ def _parent(service: _Service, children: Sequence[_Service], ids: dict[int, str]
             members.append(member)
     if rules and members:
         found.note(own_id, "Its additional rules now count every problem, whatever its severity. Check the result.")
-        return {"members": members} | _thresholds(service, rules, sum(each.get("weight", 1) for each in members))
+        return {"members": members} | _thresholds(service, rules, sum(member.get("weight", 1) for member in members))
     if service.algorithm == _ALWAYS_OK:
-        return {"members": [each | {"states": dict.fromkeys(_PROBLEMS, "ok")} for each in members]}
+        return {"members": [member | {"states": dict.fromkeys(_PROBLEMS, "ok")} for member in members]}
     if service.algorithm == _ALL_HAVE_PROBLEMS:
         found.note(own_id, "When all children have problems, it is now as bad as the best of them, not as the worst.")
         return {"members": members, "needs": "any"}
@@ -235,7 +235,7 @@ def _sla(service_id: str, service: _Service, slas: Sequence[_Sla], found: Conver
     ]
     if not own:
         return {}
-    sla = max(own, key=lambda each: each.slo)
+    sla = max(own, key=lambda sla: sla.slo)
     if len(own) > 1:
         found.note(service_id, f"It has {len(own)} SLAs. Only the strictest is imported: {sla.name}.")
     if sla.period != _MONTHLY:
@@ -252,7 +252,7 @@ def _sla(service_id: str, service: _Service, slas: Sequence[_Sla], found: Conver
     hours = [text for period in sla.schedule for text in _hours(period)]
     # Zabbix counts every problem as down.
     terms = {"target": sla.slo, "timezone": timezone, "hours": hours, "down": "warning"}
-    return {name: each for name, each in terms.items() if each}
+    return {name: value for name, value in terms.items() if value}
 
 
 def _hours(period: _WeeklyPeriod) -> Iterator[str]:

@@ -62,7 +62,7 @@ def decode_names(cell: str) -> list[str]:
     return (
         typed
         if isinstance(typed, list)
-        else [each for each in _LIST_SEPARATOR.split(decode_text(cell)) if each.strip()]
+        else [part for part in _LIST_SEPARATOR.split(decode_text(cell)) if part.strip()]
     )
 
 

@@ -223,7 +223,9 @@ def _info_field(column: str) -> str:
 
 def _normalise(column: str) -> str:
     """Return a column name in lower case, without accents, and with ``_`` between its words."""
-    letters = "".join(each for each in unicodedata.normalize("NFD", column.lower()) if not unicodedata.combining(each))
+    letters = "".join(
+        character for character in unicodedata.normalize("NFD", column.lower()) if not unicodedata.combining(character)
+    )
     return re.sub(r"[\s_'\u2019-]+", "_", letters)
 
 

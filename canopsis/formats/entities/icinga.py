@@ -85,19 +85,19 @@ class Dependencies:
             host_has_alternatives = not service and len(set(map(_parents, usable))) > 1
             for group in usable:
                 service_has_redundancy = bool(service) and len(_parents(group)) > 1
-                for each in group:
-                    is_own_host = bool(service) and each.parent == host
+                for dependency in group:
+                    is_own_host = bool(service) and dependency.parent == host
                     if host_has_alternatives:
-                        result.skip(each.place, "a dependency", links.ANY_PARENT)
+                        result.skip(dependency.place, "a dependency", links.ANY_PARENT)
                     elif service_has_redundancy:
-                        result.skip(each.place, "a dependency", _REDUNDANT_PARENTS)
+                        result.skip(dependency.place, "a dependency", _REDUNDANT_PARENTS)
                     elif not is_own_host:
-                        result.add(each.place, each.parent, host, service)
+                        result.add(dependency.place, dependency.parent, host, service)
         yield from result.found()
 
 
 def _parents(group: Sequence[_Dependency]) -> frozenset[str]:
-    return frozenset(each.parent for each in group)
+    return frozenset(dependency.parent for dependency in group)
 
 
 def _usable_dependencies(group: _Group, result: links.Links) -> _Group:
@@ -105,17 +105,17 @@ def _usable_dependencies(group: _Group, result: links.Links) -> _Group:
 
     The others are reported to ``result`` as skipped. If leaving them out would change the group's meaning, all are.
     """
-    usable = [each for each in group if not each.skip_reason]
-    skipped = [each for each in group if each.skip_reason]
-    for each in skipped:
-        result.skip(each.place, "a dependency", each.skip_reason)
+    usable = [dependency for dependency in group if not dependency.skip_reason]
+    skipped = [dependency for dependency in group if dependency.skip_reason]
+    for dependency in skipped:
+        result.skip(dependency.place, "a dependency", dependency.skip_reason)
 
     # A service fails with its host, so the group loses nothing if that host remains in it.
     hosts = _parents(usable)
-    if all(each.skip_reason == links.ON_SERVICE and each.parent in hosts for each in skipped):
+    if all(dependency.skip_reason == links.ON_SERVICE and dependency.parent in hosts for dependency in skipped):
         return usable
-    for each in usable:
-        result.skip(each.place, "a dependency", _INCOMPLETE_GROUP)
+    for dependency in usable:
+        result.skip(dependency.place, "a dependency", _INCOMPLETE_GROUP)
     return []
 
 

@@ -71,9 +71,9 @@ def _host_definitions(lines: Iterable[str], links: Links) -> list[Definition]:
 def _registered_objects(
     kept: list[Definition], kind: str, templates: Templates
 ) -> Iterator[tuple[str, dict[str, str]]]:
-    for each in kept:
-        if each.kind == kind and each.values.get("register") != "0":
-            yield f"line {each.line}", templates.values(each)
+    for definition in kept:
+        if definition.kind == kind and definition.values.get("register") != "0":
+            yield f"line {definition.line}", templates.values(definition)
 
 
 def _require_value(place: str, values: Mapping[str, str], name: str) -> str:
@@ -95,7 +95,9 @@ def _masters(dependencies: Iterable[tuple[str, Mapping[str, str]]], links: Links
             links.skip(place, "a dependency", reason)
             continue
         suppresses_notifications = _fails_when_down(values, "notification_failure_options")
-        names = (names_in(_require_value(place, values, each)) for each in ("dependent_host_name", "host_name"))
+        names = (
+            names_in(_require_value(place, values, directive)) for directive in ("dependent_host_name", "host_name")
+        )
         for host, master in product(*names):
             count += 1
             check_count(place, count)

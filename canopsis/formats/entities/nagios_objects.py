@@ -40,7 +40,7 @@ def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Def
 
     Raises InputError. Errors quote only the first word of a line, because commands and variables can hold passwords.
     """
-    names = {**wanted, **{each: each for each in _NOT_INHERITED}}
+    names = {**wanted, **{directive: directive for directive in _NOT_INHERITED}}
     current: Definition | None = None
     for number, text in _statements(lines):
         word = text.split(None, 1)[0]
@@ -104,7 +104,7 @@ def _statements(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
 
 
 def names_in(value: str) -> list[str]:
-    return [] if value == "null" else [name for each in value.removeprefix("+").split(",") if (name := each.strip())]
+    return [] if value == "null" else [name for part in value.removeprefix("+").split(",") if (name := part.strip())]
 
 
 class Templates:

@@ -95,7 +95,9 @@ def _ci_identity(item: Mapping[str, Any]) -> dict[str, object]:
 def _ci_attributes(item: Mapping[str, Any]) -> dict[str, object]:
     infos = item.get(INFOS) or {}
     if isinstance(infos, dict):
-        values = {name: each.get("value", each) if isinstance(each, dict) else each for name, each in infos.items()}
+        values = {
+            name: value.get("value", value) if isinstance(value, dict) else value for name, value in infos.items()
+        }
         infos = {name: item[name] for name in _CI_INFO_FIELDS if item.get(name)} | values
     return {INFOS: infos} | ({} if item.get("enabled") is None else {"enabled": item["enabled"]})
 

@@ -48,7 +48,7 @@ def file_text(conversion: Conversion) -> str:
     """Return the items as YAML, below a comment that lists the notes."""
     lines = ["Not carried over, or changed:", *(f"- {note.where}: {note.text}" for note in conversion.notes)]
     # A line break in a name would end the comment.
-    comments = ("".join(each if each.isprintable() else " " for each in line) for line in lines)
+    comments = ("".join(character if character.isprintable() else " " for character in line) for line in lines)
     return "".join(f"# {line}\n" for line in comments) + yaml_of(conversion.items)
 
 
@@ -72,7 +72,7 @@ class _AccountConverter:
 
     def add_contact(self, user: SourceUser) -> None:
         where = f"user {user.login}"
-        emails = [each for each in dict.fromkeys(user.emails) if ADDRESS.fullmatch(each)]
+        emails = [address for address in dict.fromkeys(user.emails) if ADDRESS.fullmatch(address)]
         if not emails:
             self.result.note(where, "The user has no usable mail address, and is left out.")
             return
@@ -152,9 +152,9 @@ class _AccountConverter:
 
     def _addresses_of(self, kind: str, source_id: str) -> list[str]:
         if kind == "schedule":
-            return [f"rota:{each}" for each in self._rotas[source_id]]
+            return [f"rota:{rota}" for rota in self._rotas[source_id]]
         if kind == "next in schedule":
-            return [f"rota:{each}/2" for each in self._rotas[source_id] if each in self._rotas_with_members]
+            return [f"rota:{rota}/2" for rota in self._rotas[source_id] if rota in self._rotas_with_members]
         if kind == "team":
             return [f"team:{self._teams[source_id]}/members"] if source_id in self._teams else []
         return [f"contact:{self._contacts[source_id]}"] if source_id in self._contacts else []

@@ -33,7 +33,7 @@ def read(data: Document, now: datetime) -> Account:
             account.users.append(_read_user(user))
     for team in data["teams"]:
         with account.reading("team", team):
-            users = [each["id"] for each in data["users"] if team["id"] in (each.get("teams") or [])]
+            users = [user["id"] for user in data["users"] if team["id"] in (user.get("teams") or [])]
             account.teams.append(SourceTeam(id=team["id"], name=team["name"], users=users))
     shifts = {shift["id"]: shift for shift in data["on_call_shifts"]}
     for schedule in data["schedules"]:
@@ -91,7 +91,7 @@ def _add_shift(schedule: SourceSchedule, shift: Document, *, default_zone: str, 
     timezone = shift.get("time_zone") or default_zone
     start = _local_time(shift["start"], timezone)
     turns = shift.get("rolling_users") or [shift.get("users") or []]
-    has_one_user_per_turn = all(len(each) == 1 for each in turns)
+    has_one_user_per_turn = all(len(turn) == 1 for turn in turns)
 
     if not shift.get("frequency"):
         stop = start + timedelta(seconds=shift["duration"])
@@ -132,7 +132,7 @@ def _local_time(text: str, timezone: str) -> datetime:
 
 def _read_spans(shift: Document, start: datetime, turn: int) -> list[tuple[int, int]]:
     if shift.get("by_day"):
-        days = [_DAYS.index(each) for each in shift["by_day"]]
+        days = [_DAYS.index(weekday) for weekday in shift["by_day"]]
     elif shift["duration"] >= turn:
         return []
     else:
@@ -143,7 +143,7 @@ def _read_spans(shift: Document, start: datetime, turn: int) -> list[tuple[int, 
 def _read_chain(chain: Document, steps: list[Document], account: Account) -> EscalationPolicy:
     targets = []
     delay = 0
-    for number, step in enumerate(sorted(steps, key=lambda each: each["position"]), 1):
+    for number, step in enumerate(sorted(steps, key=lambda step: step["position"]), 1):
         kind = step.get("type")
         if kind == "wait":
             delay += int(step.get("duration") or _DEFAULT_WAIT)

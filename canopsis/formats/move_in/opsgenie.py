@@ -127,7 +127,7 @@ def _read_spans(restriction: Document | None) -> list[tuple[int, int]]:
     if restriction["type"] == "time-of-day":
         start, end = (_seconds_at(restriction["restriction"], edge) for edge in ("start", "end"))
         return every_day(start, (end - start) % DAY or DAY)
-    edges = [(_seconds_at(each, "start"), _seconds_at(each, "end")) for each in restriction["restrictions"]]
+    edges = [(_seconds_at(period, "start"), _seconds_at(period, "end")) for period in restriction["restrictions"]]
     return [(start, (end - start) % WEEK or WEEK) for start, end in edges]
 
 

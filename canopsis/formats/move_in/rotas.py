@@ -35,7 +35,7 @@ def convert_schedule(
     until = now + CHECKED_PERIOD
     final_shifts = _clip(schedule.final_shifts, now, until)
     overrides = [override for override in schedule.overrides if override.stop > now]
-    users = {each.user for each in final_shifts + overrides}
+    users = {shift.user for shift in final_shifts + overrides}
     users.update(user for rotation in schedule.rotations for user in rotation.users)
     unknown = ", ".join(sorted(users - contacts.keys()))
 
@@ -95,7 +95,7 @@ def _continue_copy(copy: Rota, schedule: SourceSchedule, until: datetime) -> lis
 
 def _clip(shifts: Iterable[SourceShift], since: datetime, until: datetime) -> list[SourceShift]:
     clipped = (replace(shift, start=max(shift.start, since), stop=min(shift.stop, until)) for shift in shifts)
-    return [each for each in clipped if int(each.start.timestamp()) < int(each.stop.timestamp())]
+    return [shift for shift in clipped if int(shift.start.timestamp()) < int(shift.stop.timestamp())]
 
 
 def _override(shift: SourceShift, contacts: Mapping[str, str]) -> Override:
@@ -151,9 +151,9 @@ def _list_minutes(rotation: Rotation) -> set[int]:
 
 def _within_turns(override: SourceShift, rota: Rota) -> list[SourceShift]:
     return [
-        replace(override, start=datetime.fromtimestamp(each.start, UTC), stop=datetime.fromtimestamp(each.stop, UTC))
-        for each in between(rota, override.start.timestamp(), override.stop.timestamp())
-        if each.contacts
+        replace(override, start=datetime.fromtimestamp(shift.start, UTC), stop=datetime.fromtimestamp(shift.stop, UTC))
+        for shift in between(rota, override.start.timestamp(), override.stop.timestamp())
+        if shift.contacts
     ]
 
 
@@ -163,7 +163,7 @@ def _hours_of(spans: list[tuple[int, int]]) -> list[str]:
     for first, length in sorted(spans):
         for start in range(first, first + min(length, WEEK), DAY):
             stop = min(start + DAY, first + length)
-            times = "-".join(f"{each % DAY // 3600:02}:{each % 3600 // 60:02}" for each in (start, stop))
+            times = "-".join(f"{moment % DAY // 3600:02}:{moment % 3600 // 60:02}" for moment in (start, stop))
             days_by_times[times].append(_DAYS[start % WEEK // DAY])
     return [f"{','.join(dict.fromkeys(days))} {times}" for times, days in days_by_times.items()]
 
@@ -199,7 +199,7 @@ def _copied_rotas(shifts: list[Override], timezone: str) -> list[Rota]:
     A rota has only one primary person on call at a time, so overlapping shifts go to different rotas.
     """
     rotas = [Rota(id=_PLACEHOLDER_ID, timezone=timezone)]
-    for shift in sorted(shifts, key=lambda each: each.start):
+    for shift in sorted(shifts, key=lambda shift: shift.start):
         free = next((rota for rota in rotas if not rota.overrides or rota.overrides[-1].stop <= shift.start), None)
         if free is None:
             free = Rota(id=_PLACEHOLDER_ID, timezone=timezone)

@@ -156,4 +156,4 @@ class _ReportPdf(FPDF):
         """Replace the characters that the font lacks. The library would leave them out without a trace."""
         font = self.current_font
         known = font.cmap if isinstance(font, TTFFont) else {}
-        return "".join(each if ord(each) in known else "?" for each in text)
+        return "".join(character if ord(character) in known else "?" for character in text)

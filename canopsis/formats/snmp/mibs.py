@@ -120,14 +120,14 @@ def convert_mibs(files: Mapping[str, str]) -> Conversion:
     problems += [f"{why} (names left out: {len(found)}, such as {found[0]})" for why, found in unresolved.items()]
 
     # A variable gets the name of its longest known prefix, so a table or a row would misname its unknown columns.
-    leaves = {oid: each for oid, each in names.items() if oid not in branches}
+    leaves = {oid: definition for oid, definition in names.items() if oid not in branches}
     if excess := _excess_names(leaves):
         first = next(iter(excess.values()))
         problems.append(
             f"{first.module.file}: the table is too large to be applied, so {len(excess)} of {len(leaves)} names are "
             f"left out, from {first.name} on; import only the MIBs of your devices, the most important first"
         )
-    rows = {oid: {"name": each.name} for oid, each in leaves.items() if oid not in excess}
+    rows = {oid: {"name": definition.name} for oid, definition in leaves.items() if oid not in excess}
     return Conversion([{"kind": "table", "id": NAMES_TABLE, "rows": rows}] if rows else [], problems)
 
 
@@ -135,10 +135,10 @@ def _excess_names(names: Mapping[str, _Definition]) -> dict[str, _Definition]:
     """Return the MIB definitions that exceed a lookup table's size limit, keyed by OID. Traps are kept first."""
     excess = {}
     size = _TABLE_OVERHEAD
-    for oid, each in sorted(names.items(), key=lambda item: item[1].macro == "OBJECT-TYPE"):
-        size += len(oid) + len(each.name) + _ROW_OVERHEAD
+    for oid, definition in sorted(names.items(), key=lambda item: item[1].macro == "OBJECT-TYPE"):
+        size += len(oid) + len(definition.name) + _ROW_OVERHEAD
         if size > MAX_SIZE:
-            excess[oid] = each
+            excess[oid] = definition
     return excess
 
 

@@ -122,11 +122,13 @@ def convert_snmptt(files: Mapping[str, str], standard_oids: Collection[str], exp
             ids[name] += 1
             result.documents.append({"kind": "mapper"} | mapper)
             by_oid[event.oid.lstrip(".")].append(_Converted(event, result.documents[-1], conditions))
-            result.problems.extend(f"{event.where}: {event.name}: {each}" for each in dict.fromkeys(event.problems))
+            result.problems.extend(
+                f"{event.where}: {event.name}: {problem}" for problem in dict.fromkeys(event.problems)
+            )
     for definitions in by_oid.values():
         ordered = _order_definitions(definitions)
-        for offset, each in enumerate(ordered):
-            each.mapper["priority"] += offset
+        for offset, definition in enumerate(ordered):
+            definition.mapper["priority"] += offset
         if _may_overlap(definitions):
             result.problems.append(_describe_overlap(ordered))
     return result
@@ -138,8 +140,8 @@ def _order_definitions(definitions: list[_Converted]) -> list[_Converted]:
     Definitions keep their file order, up to the first one without conditions. That one and all later ones are sorted
     most severe first, because SNMPTT reaches the later ones only with ``multiple_event = 1``, which runs every match.
     """
-    first = next((index for index, each in enumerate(definitions) if not each.conditions), len(definitions))
-    return definitions[:first] + sorted(definitions[first:], key=lambda each: -each.severity)
+    first = next((index for index, definition in enumerate(definitions) if not definition.conditions), len(definitions))
+    return definitions[:first] + sorted(definitions[first:], key=lambda definition: -definition.severity)
 
 
 def _may_overlap(definitions: list[_Converted]) -> bool:
@@ -156,8 +158,8 @@ def _may_overlap(definitions: list[_Converted]) -> bool:
 
 
 def _describe_overlap(ordered: list[_Converted]) -> str:
-    names = [each.mapper["id"] for each in ordered]
-    reachable = next((count for count, each in enumerate(ordered, 1) if not each.conditions), len(ordered))
+    names = [definition.mapper["id"] for definition in ordered]
+    reachable = next((count for count, definition in enumerate(ordered, 1) if not definition.conditions), len(ordered))
     first = ordered[0].event
     text = (
         f"{first.where}: {first.oid} has {len(ordered)} definitions. SNMPTT can run all that match; "
@@ -276,7 +278,7 @@ def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
                     event.problems.append(f"MATCH {shorten(line)} {_LABEL_ADVICE}")
             else:
                 allowed = "IPv4 addresses and networks; replace host names, ranges and files with those"
-                conditions += [read_network("host", each, InputError("NODES", each, allowed)) for each in line.split()]
+                conditions += [read_network("host", word, InputError("NODES", word, allowed)) for word in line.split()]
         if conditions:
             pattern.setdefault("$and", []).append({operator: [{x.field: x.operators} for x in conditions]})
         found += conditions

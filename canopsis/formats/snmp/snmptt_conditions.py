@@ -27,7 +27,7 @@ class Condition(NamedTuple):
     def may_test_label(self) -> bool:
         """Whether the regex may expect a MIB's label, such as "down", where Canopsis sees only the number."""
         regex = self.operators.get("$not", self.operators).get("$regex", "")
-        words = (each for each in regex.split("|") if " " not in each and r"\s" not in each)
+        words = (alternative for alternative in regex.split("|") if " " not in alternative and r"\s" not in alternative)
         return self.field.startswith("texts.") and any(re.search(r"(?<!\\)[A-Za-z]", word) for word in words)
 
 

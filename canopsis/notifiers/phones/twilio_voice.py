@@ -96,7 +96,7 @@ def deliver(message: Message, settings: TwilioVoiceSettings) -> Receipt:
 
 def _deserves_call(message: Message) -> bool:
     if message.folded:
-        return any(_is_paging(each.happened) for each in message.folded)
+        return any(_is_paging(item.happened) for item in message.folded)
     if message.is_end:
         return False
     return message.is_test or message.context.occasion != "update" or _is_paging(message.happened)

@@ -182,13 +182,17 @@ class _Jira:
 
     def _closing(self, ticket: FiledTicket, offered: list[_Transition]) -> _Transition:
         wanted = self.settings.transition.casefold()
-        found = [each for each in offered if (each.name.casefold() == wanted if wanted else each.to.is_done)]
+        found = [
+            transition
+            for transition in offered
+            if (transition.name.casefold() == wanted if wanted else transition.to.is_done)
+        ]
         if not found:
             lacking = f"called {self.settings.transition}" if wanted else "to a done status"
-            names = ", ".join(each.name for each in offered) or "none; let the account transition issues"
+            names = ", ".join(transition.name for transition in offered) or "none; let the account transition issues"
             reason = f"{ticket.number} has no transition {lacking}: set transition (offered: {names})"
             raise DeliveryError(reason, again=False)
-        return min(found, key=lambda each: _rank(each.to))
+        return min(found, key=lambda transition: _rank(transition.to))
 
     def _resolved(self, screen: _Screen) -> dict[str, Any]:
         """Return the request fields that set an issue's resolution, such as Done, during a workflow transition.

@@ -82,8 +82,8 @@ class _ServiceNow:
     def find(self, mark: str) -> FiledTicket | None:
         response = self._call("GET", sysparm_query=f"correlation_id={mark}", sysparm_limit="1")
         # ServiceNow ignores a condition on a field that the table lacks, and returns every record.
-        ours = (each for each in response.read(list[_Record], _NAME, "result") if each.correlation_id == mark)
-        return next((self.filed(each.number, each.sys_id) for each in ours), None)
+        ours = (record for record in response.read(list[_Record], _NAME, "result") if record.correlation_id == mark)
+        return next((self.filed(record.number, record.sys_id) for record in ours), None)
 
     def create(self, message: Message) -> FiledTicket:
         fields = {

@@ -71,7 +71,7 @@ def _post(
 
 def _ticket_in(response: HttpResponse, settings: TicketWebhookSettings) -> FiledTicket | None:
     document = response.json
-    number, url = (Path(each, "path").find(document, document) for each in (settings.number_path, settings.url_path))
+    number, url = (Path(path, "path").find(document, document) for path in (settings.number_path, settings.url_path))
     text = str(number).strip() if type(number) in (str, int) else ""
     if not text or len(text) > _MAX_NUMBER or not text.isprintable():
         return None

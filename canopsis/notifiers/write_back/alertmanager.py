@@ -54,10 +54,10 @@ class Alertmanager:
         acknowledged = [labels_by_name(alert["labels"]) for alert in alerts]
         silenced = [{x["name"]: x["value"] for x in silence["matchers"]} for silence in self._silences(problem.marker)]
         firing = [
-            each["labels"]
-            for each in self._list("alerts")
-            if each["labels"] in acknowledged
-            and datetime.fromisoformat(each["startsAt"]).timestamp() <= problem.acknowledged_at
+            alert["labels"]
+            for alert in self._list("alerts")
+            if alert["labels"] in acknowledged
+            and datetime.fromisoformat(alert["startsAt"]).timestamp() <= problem.acknowledged_at
         ]
         missing = [labels for labels in firing if labels not in silenced]
         if not missing:
@@ -66,8 +66,8 @@ class Alertmanager:
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
         ids = [silence["id"] for silence in self._silences(problem.marker)]
-        for each in ids:
-            self._request("DELETE", f"silence/{each}").accepted()
+        for silence_id in ids:
+            self._request("DELETE", f"silence/{silence_id}").accepted()
         return f"ended the silence {', '.join(ids)}" if ids else tool.NOTHING_TO_REMOVE
 
     def set_downtime(self, _downtime: RemoteDowntime) -> Receipt:

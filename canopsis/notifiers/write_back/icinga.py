@@ -64,9 +64,9 @@ class Icinga:
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
         kind, name = _object_of(problem)
         comments = [
-            each
-            for each in self._list("comment", ["host_name", "service_name", "text", "entry_type"])
-            if (each["host_name"], each["service_name"]) == (problem.host, problem.service)
+            comment
+            for comment in self._list("comment", ["host_name", "service_name", "text", "entry_type"])
+            if (comment["host_name"], comment["service_name"]) == (problem.host, problem.service)
         ]
         if not any(x["entry_type"] == _ACKNOWLEDGEMENT_COMMENT and problem.marker in x["text"] for x in comments):
             return tool.NOTHING_TO_REMOVE
@@ -108,7 +108,7 @@ class Icinga:
                 pending = pending[_NAMES_PER_REQUEST:]
                 continue
             # Icinga has done nothing. It responds in this way if one name is unknown, and if a permission is missing.
-            existing = {each["__name"] for each in self._list(kind, ["__name"])}
+            existing = {result["__name"] for result in self._list(kind, ["__name"])}
             if existing.issuperset(pending[:_NAMES_PER_REQUEST]):
                 raise DeliveryError(f"{response.receipt} (the user needs actions/{action})", again=False)
             pending = [name for name in pending if name in existing]
@@ -133,7 +133,7 @@ def _object_of(problem: Problem) -> tuple[str, str]:
 
 
 def _attributes_in(response: HttpResponse) -> list[dict[str, Any]]:
-    return [each["attrs"] for each in response.read(list[dict[str, Any]], "Icinga", "results")]
+    return [result["attrs"] for result in response.read(list[dict[str, Any]], "Icinga", "results")]
 
 
 def _status_of(response: HttpResponse) -> Receipt:

@@ -112,7 +112,7 @@ class Nagios:
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
         found = self._status(problem.marker, query="commentlist", details="true", hostname=problem.host)
-        if not any(problem.marker in each["comment_data"] for each in found["commentlist"].values()):
+        if not any(problem.marker in comment["comment_data"] for comment in found["commentlist"].values()):
             return tool.NOTHING_TO_REMOVE
         return self._command("unacknowledge", problem.marker, problem.host, problem.service)
 
@@ -206,7 +206,7 @@ class Nagios:
 
 def _plain(text: str) -> str:
     """Return a text in ASCII, without semicolons. statusjson.cgi shows a comment with other characters as empty."""
-    letters = (each for each in unicodedata.normalize("NFKD", text) if not unicodedata.combining(each))
+    letters = (character for character in unicodedata.normalize("NFKD", text) if not unicodedata.combining(character))
     return "".join(letters).encode("ascii", "replace").decode().replace(";", ",")
 
 

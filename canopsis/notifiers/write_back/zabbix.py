@@ -58,7 +58,7 @@ class Zabbix:
         found = [each for each in open_problems if int(each["clock"]) <= problem.acknowledged_at]
         if not found:
             return tool.PROBLEM_ENDED
-        ids = [each["eventid"] for each in found if each["acknowledged"] == "0"]
+        ids = [problem["eventid"] for problem in found if problem["acknowledged"] == "0"]
         if not ids:
             return tool.ALREADY_ACKNOWLEDGED
         change = {"eventids": ids, "action": _ACKNOWLEDGE | _MESSAGE, "message": problem.comment}
@@ -82,7 +82,7 @@ class Zabbix:
         if not hosts:
             if not present:
                 return "nothing was written: the window covers no entire host of Zabbix"
-            self.call("maintenance.delete", [each["maintenanceid"] for each in present])
+            self.call("maintenance.delete", [maintenance["maintenanceid"] for maintenance in present])
             return "the maintenance is deleted"
         length = min(max(downtime.stop - downtime.start, _MIN_PERIOD), _MAX_PERIOD)
         maintenance = {
@@ -158,8 +158,8 @@ def _belongs_to(found: dict[str, Any], problem: Problem) -> bool:
 
 
 def _is_ours(problem: dict[str, Any], marker: str) -> bool:
-    acknowledgements = [each for each in problem["acknowledges"] if int(each["action"]) & _ACKNOWLEDGE]
-    last = max(acknowledgements, key=lambda each: int(each["acknowledgeid"]), default=None)
+    acknowledgements = [update for update in problem["acknowledges"] if int(update["action"]) & _ACKNOWLEDGE]
+    last = max(acknowledgements, key=lambda update: int(update["acknowledgeid"]), default=None)
     return last is not None and marker in last["message"]
 
 

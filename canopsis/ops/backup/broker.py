@@ -44,9 +44,9 @@ def missing_definitions(
     """
     found = {}
     for kind, fields in _IDENTITY_FIELDS.items():
-        existing = {_identity(each, fields) for each in present.get(kind, ())}
-        lacking = [each for each in wanted.get(kind, ()) if _identity(each, fields) not in existing]
-        if to_add := [each for each in lacking if not _is_skipped(kind, each, skip_prefixes)]:
+        existing = {_identity(definition, fields) for definition in present.get(kind, ())}
+        lacking = [definition for definition in wanted.get(kind, ()) if _identity(definition, fields) not in existing]
+        if to_add := [definition for definition in lacking if not _is_skipped(kind, definition, skip_prefixes)]:
             found[kind] = to_add
     return found
 

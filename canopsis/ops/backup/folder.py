@@ -55,7 +55,7 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> WrittenArchive:
             manifest = write_and_verify(file, to, fill)
             path = unfinished.rename(to.folder / archive_name(manifest.origin, to.passphrase))
         sync_folder(to.folder)
-        names = (each.name for each in to.folder.iterdir())
+        names = (path.name for path in to.folder.iterdir())
         old = [to.folder / name for name in archives_to_delete(names, manifest.origin, to.keep, path.name)]
         for each in old:
             each.unlink(missing_ok=True)

@@ -31,7 +31,7 @@ def read(folder: Path, name: str, exclude: Path) -> Iterator[tuple[str, bytes]]:
     """
     for parent, folders, files in os.walk(folder, onerror=_raise_unreadable, followlinks=True):
         here = Path(parent)
-        folders[:] = sorted(each for each in folders if _is_wanted(here / each, exclude))
+        folders[:] = sorted(folder for folder in folders if _is_wanted(here / folder, exclude))
         for path in (here / file for file in sorted(files) if not file.startswith(".")):
             try:
                 if path.is_file():

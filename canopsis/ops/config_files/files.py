@@ -62,7 +62,7 @@ def amqp_hosts(prefix: Prefix) -> tuple[tuple[str, int], ...]:
 def accounts(prefix: Prefix) -> list[str]:
     """Return the services (engines, webserver) that have database credentials on this host."""
     sections = load_unchecked(prefix, STORAGE).sections
-    return [each for each in ("engines", "webserver") if each in sections]
+    return [account for account in ("engines", "webserver") if account in sections]
 
 
 def account(prefix: Prefix) -> str:

@@ -23,9 +23,9 @@ def limits(prefix: Prefix, now: float) -> Iterator[Limit]:
     chain = _read(own) if any(_refers_to(prefix.etc(name), trusted) for name in _FILES_USING_CA) else []
     if not chain:
         return
-    yield Limit("certificate", prefix.shown(own), min(_seconds_left(each, now) for each in chain))
+    yield Limit("certificate", prefix.shown(own), min(_seconds_left(certificate, now) for certificate in chain))
     # Ignore unrelated CAs in the bundle, which may have expired. If two share a subject, the later expiry counts.
-    if signers := [each for each in _read(trusted) if each.subject == chain[-1].issuer]:
+    if signers := [certificate for certificate in _read(trusted) if certificate.subject == chain[-1].issuer]:
         yield Limit("certificate", prefix.shown(trusted), max(_seconds_left(signer, now) for signer in signers))
 
 

@@ -24,9 +24,9 @@ _STATES = {"ok": 0, "warning": 1, "critical": 2}
 def current_forecasts(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
     """Return fresh capacity forecasts for this host, plus other hosts' from the API's ``status``. Saves nothing."""
     past, host = history.load(prefix).with_(gauges.read(prefix, status), now), socket.gethostname()
-    own = [forecast.build_forecast(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
+    own = [forecast.build_forecast(host, limit) for limit in (*past.limits(), *certificates.limits(prefix, now))]
     reported = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
-    return forecast.soonest_first([*own, *(each for each in reported if each.host != host)])
+    return forecast.soonest_first([*own, *(forecast for forecast in reported if forecast.host != host)])
 
 
 def record(prefix: Prefix, now: float) -> None:
@@ -56,9 +56,11 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
     found = [forecast.build_forecast(host, limit) for limit in limits]
-    if events := [_event(each, host, now) for each in found if each.state != "ok" or each.subject in raised]:
+    if events := [
+        _event(forecast, host, now) for forecast in found if forecast.state != "ok" or forecast.subject in raised
+    ]:
         api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
-    return [each.subject for each in found if each.state != "ok"]
+    return [forecast.subject for forecast in found if forecast.state != "ok"]
 
 
 def _event(found: Forecast, host: str, now: float) -> dict[str, object]:

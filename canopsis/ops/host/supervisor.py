@@ -153,7 +153,7 @@ class Supervisor:
     def _has_command(self, program: Program) -> bool:
         """Return whether the program's executable exists."""
         own = (each for each in self.call("getAllConfigInfo") if each["name"] == program.name)
-        return any(shutil.which(shlex.split(each["command"])[0]) for each in own)
+        return any(shutil.which(shlex.split(program["command"])[0]) for program in own)
 
     def stop(self, name: str) -> None:
         """Stop a program without waiting. It is not an error if it is already stopped."""

@@ -64,7 +64,9 @@ def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
 def pack_bundle(bundle: Bundle, folder: str, now: float) -> bytes:
     """Return the support bundle as ``.tar.gz`` bytes, with secrets masked and all files under ``folder``."""
     mask, packing = Mask(bundle.secrets), io.BytesIO()
-    parts = bundle.parts | ({"missing.txt": "".join(f"{each}\n" for each in bundle.missing)} if bundle.missing else {})
+    parts = bundle.parts | (
+        {"missing.txt": "".join(f"{omission}\n" for omission in bundle.missing)} if bundle.missing else {}
+    )
     with tarfile.open(fileobj=packing, mode="w:gz") as archive:
         for name, part in sorted(parts.items()):
             text = mask.text(part) if isinstance(part, str) else json.dumps(mask.data(part), indent=2) + "\n"
@@ -125,7 +127,7 @@ def _queues(prefix: Prefix, bundle: Bundle) -> None:
 
 def _logs(prefix: Prefix, bundle: Bundle) -> None:
     # Skip symlinks, which could point to any file, such as a private key.
-    paths = sorted(each for each in prefix.log.rglob("*.log") if each.is_file() and not each.is_symlink())
+    paths = sorted(path for path in prefix.log.rglob("*.log") if path.is_file() and not path.is_symlink())
     for path in paths[:MAX_LOGS]:
         try:
             bundle.parts[prefix.shown(path)] = _read_tail(path)

@@ -35,7 +35,7 @@ class Finding:
 
     @property
     def severity(self) -> Severity:
-        return min((each.severity for each in (self.problem, *self.effects)), key=SEVERITIES.index)
+        return min((related.severity for related in (self.problem, *self.effects)), key=SEVERITIES.index)
 
     def facts(self) -> dict[str, object]:
         """Return the finding as a dict. Its ``command`` is the suggested fix, or empty if a person must decide."""
@@ -66,7 +66,7 @@ def order_by_cause(
     """
     broken = [(other, _services_down(other, states)) for other in others if _COMMAND_MARKER in other.todo]
     causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]
-    causes += [(Finding(each), [each.where]) for each in servers.denied]
+    causes += [(Finding(denial), [denial.where]) for denial in servers.denied]
     for each, down in broken:
         if set(down).difference(*(known for _, known in causes)):
             causes.append((Finding(each), down))
@@ -78,9 +78,9 @@ def order_by_cause(
                 findings.append(Finding(other))
             else:
                 cause.effects.append(other)
-    findings += [Finding(each) for each in first if not each.is_fault]
-    findings.sort(key=lambda each: SEVERITIES.index(each.severity))
-    return [*(Finding(each) for each in first if each.is_fault), *findings]
+    findings += [Finding(problem) for problem in first if not problem.is_fault]
+    findings.sort(key=lambda finding: SEVERITIES.index(finding.severity))
+    return [*(Finding(problem) for problem in first if problem.is_fault), *findings]
 
 
 def _services_down(problem: Problem, states: Sequence[ProgramState]) -> list[str]:
@@ -96,6 +96,6 @@ def _is_symptom(problem: Problem, down: Collection[str], host: str) -> bool:
         return True
     is_about_local_engines = f":{host}:" in problem.where or problem.where == f"host {host}"
     if is_about_local_engines:
-        return any(each in down for each in ("mongodb", "rabbitmq-server", ENGINES))
+        return any(service in down for service in ("mongodb", "rabbitmq-server", ENGINES))
     # "mongodb on HOST" refers to one member of a cluster, which may be on another host.
     return " on " not in problem.where and any(problem.where.startswith(_SYMPTOMS.get(each, ())) for each in down)

@@ -12,8 +12,8 @@ from canopsis.core.masking import hide_keys
 from canopsis.notifiers.notifier import MASK, Settings, parts_of, without_secrets
 
 _SECRET_PATTERNS = tuple(
-    re.compile(each, re.IGNORECASE)
-    for each in (
+    re.compile(pattern, re.IGNORECASE)
+    for pattern in (
         # Any URL path may contain the token of a deleted webhook receiver, whose secrets are no longer known.
         r"(https?://[^/\s\"']+/)(?!api/v1/|\*)[^\s\"']+",
         r"(\b(?:Bearer|Basic|GenieKey) )[\w.~+/=-]{8,}",
@@ -42,9 +42,9 @@ class Mask:
     def data(self, value: object) -> object:
         """Mask the secrets in nested dicts and lists. Strings are masked one by one, so the structure is preserved."""
         if isinstance(value, dict):
-            return {self.text(str(key)): self.data(each) for key, each in value.items()}
+            return {self.text(str(key)): self.data(item) for key, item in value.items()}
         if isinstance(value, list | tuple):
-            return [self.data(each) for each in value]
+            return [self.data(item) for item in value]
         return self.text(value) if isinstance(value, str) else value
 
 

@@ -91,14 +91,14 @@ def _masked_values(rule: Mapping[str, Any], field: str) -> object:
         with suppress(InputError):
             kind = executor_of(rule["runner"]) if "runner" in rule else notifier_of(str(rule.get("notifier")))
             shown = kind.shown(value)
-            return [each for name, each in value.items() if each != shown[name]]
+            return [item for name, item in value.items() if item != shown[name]]
     return value
 
 
 def _texts(value: object) -> Iterator[str]:
     if isinstance(value, dict | list | tuple):
-        for each in value.values() if isinstance(value, dict) else value:
-            yield from _texts(each)
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _texts(item)
     elif isinstance(value, str):
         yield from _without_host(value)
 

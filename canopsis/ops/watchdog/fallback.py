@@ -46,7 +46,9 @@ def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
     settings_kind, receiver_kind = notification_settings.KIND.name, receiver.KIND.name
     settings = Fallback(documents).settings
     if not settings.fallback:
-        return {settings_kind: [dict(each) for each in documents[settings_kind]]} if settings.heartbeat_url else {}
+        return (
+            {settings_kind: [dict(document) for document in documents[settings_kind]]} if settings.heartbeat_url else {}
+        )
 
     addresses = set(settings.fallback)
     kinds = {settings_kind, receiver_kind, mail_server.KIND.name}
@@ -57,7 +59,11 @@ def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
     notifiers = {target.get("notifier") for target in documents.get(receiver_kind, ()) if target.get("id") in addresses}
     kinds = kinds | {slack.KIND.name} if slack.NOTIFIER_KIND in notifiers else kinds - {slack.KIND.name}
     return {
-        kind: [dict(each) for each in documents.get(kind, ()) if kind != receiver_kind or each.get("id") in addresses]
+        kind: [
+            dict(document)
+            for document in documents.get(kind, ())
+            if kind != receiver_kind or document.get("id") in addresses
+        ]
         for kind in sorted(kinds)
     }
 
@@ -68,7 +74,7 @@ class Fallback:
     def __init__(self, documents: Documents) -> None:
         self._documents = documents
         self._items = {kind.name: dict(parse_usable(kind, documents.get(kind.name, ()))) for kind in directory.KINDS}
-        self._directory = Directory.of(self._items, inactive={each["id"] for each in documents.get(INACTIVE, ())})
+        self._directory = Directory.of(self._items, inactive={contact["id"] for contact in documents.get(INACTIVE, ())})
         self.settings: NotificationSettings = self._items[notification_settings.KIND.name].get(DEFAULT, NO_SETTINGS)
 
     def audience(self, now: float) -> Audience:
@@ -105,4 +111,4 @@ class Fallback:
         return notifier.deliver(message, notifier.read(target.settings).completed(self._look_up))
 
     def _look_up(self, kind: str, item_id: str) -> Mapping[str, Any] | None:
-        return next((each for each in self._documents.get(kind, ()) if each.get("id") == item_id), None)
+        return next((document for document in self._documents.get(kind, ()) if document.get("id") == item_id), None)

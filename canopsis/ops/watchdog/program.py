@@ -153,7 +153,7 @@ class Watchdog:
 
         running = set()
         with suppress(SiteError):
-            running = {each.program for each in services.status(self._prefix) if each.ok}
+            running = {program.program for program in services.status(self._prefix) if program.ok}
         planned = []
         for program in (name for name in suspects if name in running):
             if policy.may_restart(program, now):

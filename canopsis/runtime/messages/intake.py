@@ -162,7 +162,9 @@ class Intake:
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Group broker messages by engine, and decode those that contain events from another engine."""
         partition_of = self._partition_of
-        partitions = frozenset(partition_of[each.queue] for each in deliveries if each.queue in partition_of)
+        partitions = frozenset(
+            partition_of[delivery.queue] for delivery in deliveries if delivery.queue in partition_of
+        )
         taken = ReceivedBatch(partitions=partitions)
         groups: dict[str, list[Delivery]] = {}
         for delivery in deliveries:

@@ -72,12 +72,12 @@ class IcingaTracker:
     def compare_checkables(self, objects: Sequence[Json], comments: Iterable[Json]) -> Iterator[Event]:
         latest_comments = {
             _checkable(each["host_name"], each["service_name"]): each
-            for each in sorted((comment["attrs"] for comment in comments), key=lambda each: each["entry_time"])
+            for each in sorted((comment["attrs"] for comment in comments), key=lambda comment: comment["entry_time"])
             if each["entry_type"] == _ACKNOWLEDGEMENT_COMMENT
         }
-        for each in objects:
-            yield from self._compare_checkable(each["name"], each["attrs"], latest_comments.get(each["name"]))
-        for checkable in self.state.problems.keys() - {each["name"] for each in objects}:
+        for result in objects:
+            yield from self._compare_checkable(result["name"], result["attrs"], latest_comments.get(result["name"]))
+        for checkable in self.state.problems.keys() - {result["name"] for result in objects}:
             yield from self._delete(checkable)
 
     def _compare_checkable(self, checkable: str, attributes: Json, comment: Json | None) -> Iterator[Event]:
@@ -104,10 +104,10 @@ class IcingaTracker:
         yield from self._acknowledge(checkable, current)
 
     def compare_downtimes(self, objects: Sequence[Json], now: float) -> Iterator[Event]:
-        for name in self.state.downtimes.keys() - {each["attrs"]["__name"] for each in objects}:
+        for name in self.state.downtimes.keys() - {result["attrs"]["__name"] for result in objects}:
             yield from self._end_downtime(name, now)
-        for each in objects:
-            yield from self._set_downtime(each["attrs"])
+        for result in objects:
+            yield from self._set_downtime(result["attrs"])
 
     def apply(self, change: Json, now: float) -> Iterator[Event]:
         """Convert one line of Icinga's event stream to Canopsis events."""

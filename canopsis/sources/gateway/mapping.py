@@ -93,7 +93,7 @@ def map_message(message: Message, mappers: Mappers, gateway: str, now: float) ->
 
 def _find_own_mapper(message: Message, mappers: Mappers, gateway: str, now: float) -> _LoadedMapper | None:
     """Return the first user-defined mapping rule that matches. A trap's OID matches with or without SNMPv1's 0."""
-    found = next((each for each in mappers.matching(message, now) if each.rule.is_for(gateway)), None)
+    found = next((loaded for loaded in mappers.matching(message, now) if loaded.rule.is_for(gateway)), None)
     if message["kind"] != "snmp":
         return found
 

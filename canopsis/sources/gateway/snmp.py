@@ -156,7 +156,7 @@ class Decoder:
         def build(signature: bytes) -> bytes:
             sizes = encode_integer(message_id) + encode_integer(_MAX_SIZE)
             header = encode(SEQUENCE, sizes, encode(OCTETS, bytes([level])), encode_integer(_USER_BASED_SECURITY))
-            of_user = (encode(OCTETS, each) for each in (name, signature, salt))
+            of_user = (encode(OCTETS, field) for field in (name, signature, salt))
             security = encode(SEQUENCE, encode(OCTETS, engine_id), *map(encode_integer, clock), *of_user)
             return encode(SEQUENCE, encode_integer(3), header, encode(OCTETS, security), scoped_pdu)
 
@@ -261,7 +261,7 @@ def _text_of(content: bytes) -> str:
     except UnicodeDecodeError:
         # Latin-1 has fewer printable characters than Windows-1252, so fewer addresses pass for text.
         text = decode_text(unpadded) if len(content) > _MAC_ADDRESS_BYTES else unpadded.decode("latin-1")
-        is_mostly_ascii = 4 * sum(not each.isascii() for each in text) <= len(text)
+        is_mostly_ascii = 4 * sum(not character.isascii() for character in text) <= len(text)
         if not is_mostly_ascii:
             return content.hex(":")
     return text if "".join(text.split()).isprintable() else content.hex(":")

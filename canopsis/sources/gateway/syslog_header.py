@@ -180,8 +180,8 @@ def _local_time(year: str | None, written: tuple[str, ...], received: int, zone:
     day_and_clock = f"{_MONTHS.index(month.lower()) + 1:02}-{day:0>2}T{clock}"
     this_year = datetime.fromtimestamp(received, zone).year
     candidates = []
-    for each in [int(year)] if year else range(this_year - 1, this_year + 2):
+    for candidate_year in [int(year)] if year else range(this_year - 1, this_year + 2):
         with suppress(ValueError, OverflowError):
-            moment = datetime.fromisoformat(f"{each:04}-{day_and_clock}").replace(tzinfo=zone)
+            moment = datetime.fromisoformat(f"{candidate_year:04}-{day_and_clock}").replace(tzinfo=zone)
             candidates.append((abs(moment.timestamp() - received), moment.isoformat()))
     return min(candidates)[1] if candidates else ""

@@ -50,7 +50,7 @@ def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixStat
     Each change is a dict with the fields of ``PolledChange``, except ``server``.
     """
     recent = _recent_problem_ids(api, before.last_event)
-    problems = {each["eventid"]: each for each in api.call("problem.get", _OPEN_PROBLEMS)}
+    problems = {problem["eventid"]: problem for problem in api.call("problem.get", _OPEN_PROBLEMS)}
     recoveries = _recoveries(api, (before.problems.keys() | recent) - problems.keys())
     missed = {} if before.last_event is None else _missed_problems(api, recoveries.keys() - before.problems.keys())
     # The state of 1.1.0 has no severities.
@@ -84,7 +84,7 @@ def _recent_problem_ids(api: ZabbixApi, last_event: int | None) -> set[str]:
         query |= {"sortorder": "DESC", "limit": 1}
     else:
         query |= {"eventid_from": str(last_event + 1), "limit": _MAX_RECENT_EVENTS}
-    return {each["eventid"] for each in api.call("event.get", query)}
+    return {event["eventid"] for event in api.call("event.get", query)}
 
 
 def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]:
@@ -123,24 +123,28 @@ def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json
     is_renamed = api.version >= _FIRST_WITH_HOST_GROUPS
     select_groups, groups = ("selectHostGroups", "hostgroups") if is_renamed else ("selectGroups", "groups")
     query = {"output": ["triggerid"], "monitored": True, "selectHosts": ["host"], select_groups: ["name"]}
-    found = api.call("trigger.get", query | {"triggerids": sorted({each["objectid"] for each in problems})})
-    triggers = {each["triggerid"]: each for each in found}
+    found = api.call("trigger.get", query | {"triggerids": sorted({problem["objectid"] for problem in problems})})
+    triggers = {trigger["triggerid"]: trigger for trigger in found}
     for problem in problems:
         if trigger := triggers.get(problem["objectid"]):
             event = {name: problem[name] for name in ("eventid", "clock", "name", "severity", "tags")}
-            yield event | {"value": 1, "hosts": trigger["hosts"], "groups": [each["name"] for each in trigger[groups]]}
+            yield event | {
+                "value": 1,
+                "hosts": trigger["hosts"],
+                "groups": [group["name"] for group in trigger[groups]],
+            }
 
 
 def _last_acknowledgement_update(problem: Json) -> Json | None:
-    updates = (each for each in problem["acknowledges"] if int(each["action"]) & (_ACKNOWLEDGE | _UNACKNOWLEDGE))
-    return max(updates, key=lambda each: int(each["acknowledgeid"]), default=None)
+    updates = (update for update in problem["acknowledges"] if int(update["action"]) & (_ACKNOWLEDGE | _UNACKNOWLEDGE))
+    return max(updates, key=lambda update: int(update["acknowledgeid"]), default=None)
 
 
 def _actions(api: ZabbixApi, updates: Mapping[str, Json]) -> Iterator[Message]:
     if not updates:
         return
-    query = {"output": ["userid", "username"], "userids": sorted({each["userid"] for each in updates.values()})}
-    names = {each["userid"]: each.get("username") for each in api.call("user.get", query)}
+    query = {"output": ["userid", "username"], "userids": sorted({update["userid"] for update in updates.values()})}
+    names = {user["userid"]: user.get("username") for user in api.call("user.get", query)}
     for problem_id, update in updates.items():
         yield {
             "event": {"eventid": problem_id, "value": 1},

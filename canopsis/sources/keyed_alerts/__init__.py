@@ -11,7 +11,7 @@ _MAX_NAME_BYTES = 80
 def name_from(*candidates: str | None) -> str | None:
     """Build a host or service name from the first candidate that has visible characters, or return None."""
     for text in candidates:
-        printable = "".join(each if each.isprintable() else " " for each in (text or "")[:1000])
+        printable = "".join(character if character.isprintable() else " " for character in (text or "")[:1000])
         if name := name_of(" ".join(printable.split()).encode()[:_MAX_NAME_BYTES].decode(errors="ignore")):
             return name
     return None

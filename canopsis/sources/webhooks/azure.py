@@ -122,7 +122,9 @@ def _target(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | None:
 
 
 def _conditions(context: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    return [each for each in _list(_object(context.get("condition")).get("allOf")) if isinstance(each, dict)]
+    return [
+        criterion for criterion in _list(_object(context.get("condition")).get("allOf")) if isinstance(criterion, dict)
+    ]
 
 
 def _values(context: Mapping[str, Any]) -> Iterator[dict[str, Any]]:

@@ -16,8 +16,8 @@ _STATES = {"OKAY": 0, "WARNING": 1, "FAILURE": 2}
 
 
 def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
-    for each in payload if isinstance(payload, list) else [payload]:
-        alert = object_of(each, "notification")
+    for item in payload if isinstance(payload, list) else [payload]:
+        alert = object_of(item, "notification")
         if not isinstance(alert.get("labels"), dict):
             allowed = "a notification; send values with the plugin amqp"
             problem = "the payload is not a collectd notification"

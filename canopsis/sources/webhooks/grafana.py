@@ -18,8 +18,8 @@ _EVALUATION_FAILURES = ("DatasourceNoData", "DatasourceError")
 
 def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     notification = object_of(payload, "body")
-    for each in list_of(notification.get("alerts"), "alerts"):
-        yield _event_of(object_of(each, "alert"), notification, arrival)
+    for alert in list_of(notification.get("alerts"), "alerts"):
+        yield _event_of(object_of(alert, "alert"), notification, arrival)
 
 
 def _event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: WebhookRequest) -> Raw:

@@ -75,7 +75,7 @@ def keys(db: Store, query: KeyQuery) -> Page:
     check_paging(query.paging)
     having: Document = {"authkeys.0": {"$exists": True}} | build_filter(_id=query.user)
     with store_errors("reading users"):
-        found = [key for each in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(each)]
+        found = [key for document in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(document)]
     end = query.paging.skip + query.paging.limit
     more = query.paging.limit > 0 and end < len(found)
     return Page(len(found), found[query.paging.skip : end], next=end if more else None)
@@ -97,7 +97,7 @@ def key_facts(user: str, key: AuthKey, used: datetime | None = None) -> Document
 def _keys_of(stored: Document) -> Iterator[Document]:
     used = stored.get("key_uses", {})
     user = users.read(stored)
-    for key in sorted(user.authkeys, key=lambda each: each.id):
+    for key in sorted(user.authkeys, key=lambda key: key.id):
         yield key_facts(user.name, key, used.get(key.sha256))
 
 

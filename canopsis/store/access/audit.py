@@ -89,7 +89,7 @@ def listing(db: Store, query: AuditQuery) -> Page:
     """Return a page of audit entries, newest first. Raises InputError, StoreError."""
     facts: Document = {"user": query.user, "right": query.right, "path": query.path}
     page = fetch(db, _LIST, build_filter(**facts, at=window(date_of(query.since), date_of(query.until))), query.paging)
-    return replace(page, data=[_to_api(each) for each in page.data])
+    return replace(page, data=[_to_api(entry) for entry in page.data])
 
 
 def get(db: Store, entry_id: str) -> Document | None:

@@ -182,7 +182,7 @@ def change(
 
 
 def _update_contacts(db: Store, before: User, after: User) -> None:
-    old, new = (user_contacts.Person(each.full_name, each.mail) for each in (before, after))
+    old, new = (user_contacts.Person(user.full_name, user.mail) for user in (before, after))
     user_contacts.follow(db, after.name, old, new)
 
 

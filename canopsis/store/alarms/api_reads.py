@@ -77,26 +77,26 @@ def listing(db: Store, query: AlarmQuery) -> Page:
     listed = replace(ALARM_LIST, default_sort=default, always=always, without=without)
     if not query.fold:
         page = fetch(db, listed, condition(query), query.paging)
-        return replace(page, data=[_as_listed(db, each) for each in page.data])
+        return replace(page, data=[_as_listed(db, alarm) for alarm in page.data])
     found = causes(db, query, query.paging.within)
     page = fetch(db, listed, condition(query, found), query.paging)
     counts = {"alarms": page.total + _count_followers(db, query, found)}
-    return replace(page, data=[_as_listed(db, each) for each in page.data], counts=counts)
+    return replace(page, data=[_as_listed(db, alarm) for alarm in page.data], counts=counts)
 
 
 def _resolve_problem_states(db: Store, query: AlarmQuery) -> AlarmQuery:
     """Look up the ids of the alarms that a ``problem_state`` filter (such as "paged") selects, and add them to it."""
-    if all(each.problem_state is None for each in (query, *query.excluded)):
+    if all(part.problem_state is None for part in (query, *query.excluded)):
         return query
     other_filters = condition(msgspec.structs.replace(query, problem_state=None, excluded=()))
     candidates = restrict_to_scope(ALARM_LIST, other_filters, query.paging.within)
     ids_by_state = problem_states.find_ids_by_state(db, COLLECTION, candidates)
 
     def with_ids(part: AlarmQuery) -> AlarmQuery:
-        ids = [each for state in set(part.problem_state or ()) for each in ids_by_state.get(state, ())]
+        ids = [alarm_id for state in set(part.problem_state or ()) for alarm_id in ids_by_state.get(state, ())]
         return msgspec.structs.replace(part, ids_in_problem_state=ids)
 
-    return msgspec.structs.replace(with_ids(query), excluded=[with_ids(each) for each in query.excluded])
+    return msgspec.structs.replace(with_ids(query), excluded=[with_ids(exclusion) for exclusion in query.excluded])
 
 
 def _as_listed(db: Store, alarm: Document) -> Document:
@@ -172,9 +172,9 @@ def list_by_ids(db: Store, alarm_ids: Sequence[str], session: ClientSession | No
     with store_errors("reading alarms"):
         found = read(alarm_ids, ALARM_LIST.without)
         # Most alarms are open, and their steps are not needed.
-        resolved = [each["_id"] for each in found if not each["open"]]
-        with_steps = {each["_id"]: each for each in read(resolved, HIDDEN_FIELDS)} if resolved else {}
-    return {each["_id"]: _as_listed(db, with_steps.get(each["_id"], each)) for each in found}
+        resolved = [alarm["_id"] for alarm in found if not alarm["open"]]
+        with_steps = {alarm["_id"]: alarm for alarm in read(resolved, HIDDEN_FIELDS)} if resolved else {}
+    return {alarm["_id"]: _as_listed(db, with_steps.get(alarm["_id"], alarm)) for alarm in found}
 
 
 def get_with_steps(db: Store, alarm_id: str) -> Document | None:

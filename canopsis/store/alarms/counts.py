@@ -82,8 +82,8 @@ def listing(db: Store, query: GroupQuery) -> Page:
     stages = [{"$match": alarms.scoped_filter(db, query)}, *_group_stages(query)]
     with store_errors("counting alarms"):
         [found] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
-    total, end = sum(each["n"] for each in found["all"]), paging.skip + paging.limit
-    data = [_show_group(each) for each in found["page"][: paging.limit]]
+    total, end = sum(row["n"] for row in found["all"]), paging.skip + paging.limit
+    data = [_show_group(row) for row in found["page"][: paging.limit]]
     return Page(total, data, next=end if data and end < total else None)
 
 

@@ -44,7 +44,7 @@ def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
     """Return (id, entity id) of each open or resolved alarm grouped under a cause, oldest first. Raises StoreError."""
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
-    return [(each["_id"], each["entity_id"]) for each in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]
+    return [(alarm["_id"], alarm["entity_id"]) for alarm in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]
 
 
 def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
@@ -76,7 +76,7 @@ def find_due(
     """
     with store_errors("reading alarms"):
         due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
-        ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
+        ids = [alarm["_id"] for alarm in due if (alarm["_id"], alarm["wake_at"]) not in but]
         found = list(db[COLLECTION].find({"_id": {"$in": ids}}, WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
     return _decode_valid(found, attempt)
 
@@ -148,7 +148,7 @@ def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
     }
     with store_errors("reading alarms"):
         found = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
-        return sorted(found, key=lambda each: (each["component"], each.get("resource") or ""))
+        return sorted(found, key=lambda alarm: (alarm["component"], alarm.get("resource") or ""))
 
 
 def open_followers(db: Store, cause_id: str) -> list[Alarm]:
@@ -228,7 +228,7 @@ _AWAITING_RESOLUTION: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]
 def _decode_valid(documents: Sequence[Document], attempt: Attempt | None) -> list[Alarm]:
     if attempt is None:
         return [alarm for alarm in map(_decode_or_skip, documents) if alarm is not None]
-    return list(decode_each("alarm", documents, lambda each: msgspec.convert(each, Alarm), attempt).values())
+    return list(decode_each("alarm", documents, lambda document: msgspec.convert(document, Alarm), attempt).values())
 
 
 def _decode_or_skip(document: Document) -> Alarm | None:

@@ -115,7 +115,7 @@ def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condi
 
 def _pattern(query: AlarmQuery) -> Condition:
     found = build_filter(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
-    return found | ({"$nor": [_filter_pattern(each) for each in query.excluded]} if query.excluded else {})
+    return found | ({"$nor": [_filter_pattern(exclusion) for exclusion in query.excluded]} if query.excluded else {})
 
 
 def _filter_pattern(query: AlarmQuery) -> Condition:

@@ -99,7 +99,7 @@ class _BackupRun:
     def _copy_schemas(self) -> list[str]:
         """Back up the options and indexes of each collection, and return the collection names."""
         names = []
-        for found in sorted(self._db.list_collections(), key=lambda each: str(each["name"])):
+        for found in sorted(self._db.list_collections(), key=lambda collection: str(collection["name"])):
             name, kind = found["name"], found["type"]
             if name == leases.COLLECTION or name.startswith("system."):
                 continue

@@ -29,6 +29,8 @@ def of_period(db: Store, versions: Mapping[str, Sequence[Version]], period: str,
         totals = sums.apply_corrections(db, name, frame.measured, measured, corrections=revisions[-1], now=now)
         figures = figures_of(name, frame, totals, revision=len(revisions), now=final_until)
         start, stop = frame.measured
-        figures.proposal_count = sum(each.start < stop and start < each.stop for each in proposed.get(name, ()))
+        figures.proposal_count = sum(
+            proposal.start < stop and start < proposal.stop for proposal in proposed.get(name, ())
+        )
         found.append(figures)
     return found

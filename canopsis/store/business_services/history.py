@@ -75,18 +75,18 @@ def _newest_of_each(db: Store, collection: str, service_ids: Collection[str] | N
         {"$group": {"_id": "$service", "newest": {"$first": "$$ROOT"}}},
     ]
     with store_errors(_READING):
-        return [each["newest"] for each in db[collection].aggregate(stages)]
+        return [row["newest"] for row in db[collection].aggregate(stages)]
 
 
 def fingerprints(db: Store, service_ids: Collection[str] | None = None) -> dict[str, str]:
     """Return the fingerprint of the last recorded definition of each existing business service. Raises StoreError."""
     newest = _newest_of_each(db, VERSIONS, service_ids)
-    return {each["service"]: each.get("fingerprint", "") for each in newest if not each.get("deleted")}
+    return {document["service"]: document.get("fingerprint", "") for document in newest if not document.get("deleted")}
 
 
 def last_transitions(db: Store, attempt: Attempt = skip_nothing) -> dict[str, Transition]:
     """Return the time and status of each business service's last recorded status change. Raises StoreError."""
-    newest = (each | {"_id": each["service"]} for each in _newest_of_each(db, INTERVALS))
+    newest = (interval | {"_id": interval["service"]} for interval in _newest_of_each(db, INTERVALS))
     return decode_each("history of business service", newest, _decode_transition, attempt)
 
 
@@ -111,8 +111,10 @@ def versions(db: Store, service_ids: Collection[str] | None) -> dict[str, list[V
     with store_errors(_READING):
         documents = list(db[VERSIONS].find(_of(service_ids), batch_size=_BATCH_SIZE))
     found: dict[str, list[Version]] = {}
-    for each in sorted(documents, key=lambda each: (each["service"], each["start"])):
-        found.setdefault(each["service"], []).append(msgspec.convert(each | {"since": each["start"]}, Version))
+    for document in sorted(documents, key=lambda document: (document["service"], document["start"])):
+        found.setdefault(document["service"], []).append(
+            msgspec.convert(document | {"since": document["start"]}, Version)
+        )
     return found
 
 
@@ -199,4 +201,4 @@ def health_at_starts(db: Store, service_id: str, starts: Iterable[int]) -> dict[
     """Return a business service's health at each status change whose time is in ``starts``. Raises StoreError."""
     with store_errors(_READING):
         found = db[INTERVALS].find({"_id": {"$in": [key(service_id, start) for start in starts]}})
-        return {each["start"]: msgspec.convert(each["health"], Health) for each in found}
+        return {document["start"]: msgspec.convert(document["health"], Health) for document in found}

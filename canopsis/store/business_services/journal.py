@@ -37,7 +37,7 @@ def _decode(document: Document) -> JournalBatch:
 
 def writes(new: Sequence[JournalBatch], expired: Sequence[JournalBatch]) -> list[Operation]:
     documents = ({"_id": x.number, "written": x.written, "entries": msgspec.msgpack.encode(x.entries)} for x in new)
-    return [*map(Insert, documents), *(Delete(each.number) for each in expired)]
+    return [*map(Insert, documents), *(Delete(batch.number) for batch in expired)]
 
 
 def deletions(db: Store) -> list[Operation]:

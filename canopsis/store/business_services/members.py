@@ -87,14 +87,17 @@ def search_ids(db: Store, wanted: Condition, *, after: str, examine: int) -> tup
         if last is not None:
             id_range["$lte"] = last["_id"]
         found = collection.find({"_id": id_range} | wanted, ["_id"], batch_size=_BATCH_SIZE)
-        return [each["_id"] for each in found], None if last is None else last["_id"]
+        return [document["_id"] for document in found], None if last is None else last["_id"]
 
 
 def by_ids(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothing) -> list[Candidate]:
     """Load entities as possible business service members. An unknown id gives an empty entry. Raises StoreError."""
     with store_errors("reading entities"):
         found = list(db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE))
-    return [*_candidates(db, found, attempt), *map(Candidate, set(entity_ids) - {each["_id"] for each in found})]
+    return [
+        *_candidates(db, found, attempt),
+        *map(Candidate, set(entity_ids) - {document["_id"] for document in found}),
+    ]
 
 
 def _candidates(db: Store, documents: Sequence[Document], attempt: Attempt) -> list[Candidate]:
@@ -136,7 +139,7 @@ def host_checks_among(
     """Return the entities whose failure means that their host is down, by the grouping rules. Raises StoreError."""
     matchers = [rule.matches for rule in rules.rules if rule.rule.by == "host"]
     found = by_ids(db, entity_ids, attempt) if matchers and entity_ids else []
-    failing = {each.entity_id: each.subject | {"state": CRITICAL} for each in found if each.subject}
+    failing = {document.entity_id: document.subject | {"state": CRITICAL} for document in found if document.subject}
     return [name for name, subject in failing.items() if any(matches(subject) for matches in matchers)]
 
 
@@ -179,7 +182,9 @@ def evaluate(
     Raises TimeoutError if finding the members takes more than ``seconds``; StoreError.
     """
     given = {definition.id: definition for definition in definitions}
-    outside = states.current(db, {child for each in given.values() for child in each.children()} - given.keys(), now)
+    outside = states.current(
+        db, {child for service in given.values() for child in service.children()} - given.keys(), now
+    )
     graph = Graph(given.values(), {name: state.as_member or state.health.status for name, state in outside.items()})
     entity_ids, until = set(graph.listed), monotonic() + seconds
     with store_errors("reading entities"):
@@ -187,7 +192,7 @@ def evaluate(
             entity_ids.update(coverage.matching_entities(db, pattern, until))
         wanted = {"component": {"$in": list({names_in(entity_id)[1] for entity_id in entity_ids})}, "open": True}
         found = db[alarms.COLLECTION].find(wanted, [*ALARM_FIELDS, "output"], batch_size=_BATCH_SIZE)
-        open_alarms = {each["entity_id"]: each for each in found}
+        open_alarms = {document["entity_id"]: document for document in found}
     candidates, evidence = by_ids(db, entity_ids), Evidence(Journal())
     for candidate in candidates:
         evidence.add_member(candidate.entity_id, candidate.sources)
@@ -196,7 +201,7 @@ def evaluate(
     for candidate in candidates:
         graph.put_entity(candidate.entity_id, candidate.subject, evidence.status(candidate.entity_id))
     graph.settle()
-    reporters = {name: evidence.worst_alarm(name)[0] for name, each in graph.members.items() if each.status.state}
+    reporters = {name: evidence.worst_alarm(name)[0] for name, member in graph.members.items() if member.status.state}
     return LiveGraph(graph, {name: open_alarms[each] for name, each in reporters.items() if each in open_alarms})
 
 
@@ -238,8 +243,8 @@ def failing_with(db: Store, host: str) -> dict[str, list[str]]:
         hosts = level = {id_of(host)}
         while level:
             behind = found.find({"type": "component", "parents": {"$in": list(level)}} | entities.PRESENT, ["parents"])
-            level = {each["_id"] for each in behind if hosts.issuperset(each["parents"])} - hosts
+            level = {entity["_id"] for entity in behind if hosts.issuperset(entity["parents"])} - hosts
             hosts = hosts | level
         wanted = {"$or": [{"_id": {"$in": list(hosts)}}, {"type": "resource", "parents": {"$in": list(hosts)}}]}
         failing = found.find(wanted | entities.PRESENT, [BUSINESS_SERVICES], batch_size=_BATCH_SIZE)
-        return {each["_id"]: each.get(BUSINESS_SERVICES, []) for each in failing}
+        return {document["_id"]: document.get(BUSINESS_SERVICES, []) for document in failing}

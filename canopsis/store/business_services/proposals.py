@@ -46,9 +46,11 @@ def undecided(db: Store, service_ids: Collection[str], span: Period) -> dict[str
 def replacement(db: Store, service_id: str, span: Period, new: Sequence[Proposal], *, now: float) -> list[Operation]:
     """Return the writes that replace the open proposals within ``span``. Raises StoreError."""
     old = undecided(db, [service_id], span).get(service_id, [])
-    shortened = [msgspec.structs.replace(each, stop=int(span.start)) for each in old if each.start < span.start]
-    outdated = {_id_of(service_id, each) for each in old} - {_id_of(service_id, each) for each in new}
-    return [*(insert(service_id, each, now) for each in (*shortened, *new)), *map(Delete, outdated)]
+    shortened = [
+        msgspec.structs.replace(proposal, stop=int(span.start)) for proposal in old if proposal.start < span.start
+    ]
+    outdated = {_id_of(service_id, proposal) for proposal in old} - {_id_of(service_id, proposal) for proposal in new}
+    return [*(insert(service_id, proposal, now) for proposal in (*shortened, *new)), *map(Delete, outdated)]
 
 
 def mark_decided(db: Store, service_id: str, span: Period) -> None:

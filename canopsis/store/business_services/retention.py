@@ -71,4 +71,4 @@ def _deletions_within(db: Store, collection: str, service_id: str, *, span: Peri
     wanted = {"service": service_id, "start": {"$gt": span.start, "$lt": span.stop}}
     with store_errors("reading the history of business services"):
         found = db[collection].find(wanted, ["_id"], sort=[("start", ASCENDING)], limit=limit)
-        return [Delete(each["_id"]) for each in found]
+        return [Delete(document["_id"]) for document in found]

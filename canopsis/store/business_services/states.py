@@ -131,7 +131,9 @@ def read_states(
     wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
     with store_errors("reading business services"):
         found = db[COLLECTION].find(wanted)
-        return decode_each("state of business service", found, lambda each: msgspec.convert(each, State), attempt)
+        return decode_each(
+            "state of business service", found, lambda document: msgspec.convert(document, State), attempt
+        )
 
 
 def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:

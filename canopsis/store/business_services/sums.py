@@ -118,7 +118,7 @@ def _last_stored(db: Store, moments: Sequence[Moment], versions: Versions) -> di
     midnights = {(name, at): version_at(versions[name], at).terms.midnight(at) for name, at in moments}
     with store_errors("reading the sums of business services"):
         wanted = {"_id": {"$in": [history.key(name, midnight) for (name, _), midnight in midnights.items()]}}
-        stored = {each["_id"]: each for each in db[COLLECTION].find(wanted, batch_size=len(moments) + 1)}
+        stored = {document["_id"]: document for document in db[COLLECTION].find(wanted, batch_size=len(moments) + 1)}
         found: dict[Moment, RunningTotal] = {}
         for (name, at), midnight in midnights.items():
             created, document = versions[name][0].since, stored.get(history.key(name, midnight))

@@ -79,7 +79,10 @@ def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
 def is_behind(db: Store) -> bool:
     """Return whether any running instance reports a backlog of events. Raises StoreError."""
     running = [instance for instance in instances(db, _BACKLOG_REPORT_SECONDS) if instance.get("state") == "running"]
-    return any(each.get("waited", 0) >= THROTTLE_LAG or each.get("backlog", 0) >= THROTTLE_BACKLOG for each in running)
+    return any(
+        instance.get("waited", 0) >= THROTTLE_LAG or instance.get("backlog", 0) >= THROTTLE_BACKLOG
+        for instance in running
+    )
 
 
 def all_instances(db: Store, process: str | None = None) -> list[Document]:

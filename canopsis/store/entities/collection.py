@@ -153,14 +153,14 @@ def listing(db: Store, query: EntityQuery) -> Page:
     # An empty filter makes the total cheap. It then includes deleted entities for the few seconds until their removal.
     page = fetch(db, _LIST, {} if condition == PRESENT else condition, replace(query.paging, within=None))
     documents = with_hosts(db, page.data)
-    return replace(page, data=[_to_api(each, documents) for each in page.data])
+    return replace(page, data=[_to_api(entity, documents) for entity in page.data])
 
 
 def scoped_filter(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
     """Return the MongoDB filter for the entities in ``scope`` that match ``query``. Raises InputError, StoreError."""
     # A parent given as an entity id also matches that host's own services.
-    is_by_id = any(each.startswith(KINDS) for each in query.parent)
-    ids = [each if each.startswith(KINDS) else id_of(each) for each in query.parent] if is_by_id else None
+    is_by_id = any(parent.startswith(KINDS) for parent in query.parent)
+    ids = [parent if parent.startswith(KINDS) else id_of(parent) for parent in query.parent] if is_by_id else None
     condition = build_filter(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
     condition |= condition_of(name_pattern({"name": query.name, "component": query.component}, literal=query.literal))
     condition |= search(query.search, ("_id",), literal=query.literal)
@@ -235,9 +235,10 @@ def silent_sources(db: Store) -> list[SilentSource]:
     wanted = _SILENT | {"enabled": {"$ne": False}, "deleted": {"$in": [None, False]}}
     with store_errors("reading entities"):
         found = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MAX_SILENT))
-    names = (names_in(each["_id"]) for each in found)
+    names = (names_in(document["_id"]) for document in found)
     return [
-        SilentSource(kind, name or "", each["silent_since"]) for each, (_, kind, name) in zip(found, names, strict=True)
+        SilentSource(kind, name or "", document["silent_since"])
+        for document, (_, kind, name) in zip(found, names, strict=True)
     ]
 
 
@@ -268,7 +269,7 @@ def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
 
 def with_host_ids(entity_ids: Iterable[str]) -> list[str]:
     """Return the given entity ids, plus the host id of each service among them."""
-    return sorted({each for own in entity_ids for each in (own, host_of(own)) if each is not None})
+    return sorted({entity_id for own in entity_ids for entity_id in (own, host_of(own)) if entity_id is not None})
 
 
 def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:

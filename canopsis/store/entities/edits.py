@@ -73,11 +73,11 @@ def apply(
     for _ in range(_ATTEMPTS):
         steps = list(_steps(wanted, entities.by_ids(db, list(wanted)), terms))
         earlier = outcomes
-        outcomes = {each.id: earlier.get(each.id, each) if write is None else each for each, write in steps}
+        outcomes = {edit.id: earlier.get(edit.id, edit) if write is None else edit for edit, write in steps}
         if terms.dry_run or _write_all(db, [write for _, write in steps if write is not None]):
             if not terms.dry_run:
                 # Include entities that were already deleted, because an earlier attempt may have stopped at this point.
-                comments.delete_of(db, [each.id for each in edits if each.action == "delete" and each.id in outcomes])
+                comments.delete_of(db, [edit.id for edit in edits if edit.action == "delete" and edit.id in outcomes])
             return list(outcomes.values())
     raise StoreError("writing entities: too many concurrent changes; try again")
 
@@ -88,7 +88,7 @@ def _size(db: Store, entity_ids: list[str]) -> int:
         {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}},
     ]
     with store_errors("reading entities"):
-        return sum(each["size"] for each in db[COLLECTION].aggregate(stages))
+        return sum(row["size"] for row in db[COLLECTION].aggregate(stages))
 
 
 def _steps(

@@ -35,7 +35,7 @@ _UNSET = {"$in": [None, ""]}
 
 def find(db: Store, selection: Selection) -> Members:
     """Return the entities that match filters on team, tags and so on. Raises InputError if too many; StoreError."""
-    terms = sorted(selection.terms, key=lambda each: (each.field, sorted(each.values)))
+    terms = sorted(selection.terms, key=lambda term: (term.field, sorted(term.values)))
     with store_errors("reading entities"):
         meeting = {term: _lookup(db, "component", _own_match(term), "name", term) for term in terms}
         hosts = sorted(set(meeting[terms[0]]).intersection(*meeting.values()))

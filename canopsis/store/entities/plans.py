@@ -116,9 +116,9 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
     return [
         *_create_missing_hosts(db, plan, _hosts(plan) | {parent: child for child, parent in new}),
         *_unlink_children(db, plan, gone),
-        *(Edit(each, "release") for each in sorted(released - gone)),
+        *(Edit(entity_id, "release") for entity_id in sorted(released - gone)),
         # Delete services before hosts, so that an interrupted import can still find the rest through their host.
-        *(Edit(each, "delete") for each in sorted(deleted | services, reverse=True)),
+        *(Edit(entity_id, "delete") for entity_id in sorted(deleted | services, reverse=True)),
     ]
 
 
@@ -146,11 +146,11 @@ def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
             warn(host, _name(first))
 
     # No index ignores case, so the stored hosts are scanned, and only when the plan creates a host.
-    new_hosts = {each.casefold(): each for each in sorted(hosts.keys() - _parents_of(db, hosts).keys())}
+    new_hosts = {name.casefold(): name for name in sorted(hosts.keys() - _parents_of(db, hosts).keys())}
     if not new_hosts:
         return
     for page in entities.pages(db, _HOSTS | entities.PRESENT, ("_id",), 5 * _BATCH_SIZE):
-        for stored in (each["_id"] for each in page):
+        for stored in (entity["_id"] for entity in page):
             new_host = new_hosts.get(stored.casefold())
             is_other_host = stored not in hosts and stored not in plan.deleted
             if new_host and is_other_host and plan.reaches(stored):
@@ -218,10 +218,10 @@ def _dropped_entities(db: Store, plan: Plan, needed: Collection[str]) -> tuple[s
     """
     deleted, released = set[str](), set[str]()
     for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _BATCH_SIZE):
-        for each in page:
-            if each["_id"] not in plan.places and plan.reaches(each["_id"]):
-                stays = not plan.is_inventory or len(each["origins"]) > 1 or each["_id"] in needed
-                (released if stays else deleted).add(each["_id"])
+        for entity in page:
+            if entity["_id"] not in plan.places and plan.reaches(entity["_id"]):
+                stays = not plan.is_inventory or len(entity["origins"]) > 1 or entity["_id"] in needed
+                (released if stays else deleted).add(entity["_id"])
     gone = deleted | plan.deleted
     in_use = {id_of(service["component"]) for service in _services_of(db, deleted) if service["_id"] not in gone}
     for host in sorted(in_use):
@@ -244,7 +244,7 @@ def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
 
 def _services_of(db: Store, entity_ids: Iterable[str]) -> Iterator[Document]:
     found = _find(db, "component", map(_name, filter(_is_host, entity_ids)), "component")
-    return (each for each in found if not _is_host(each["_id"]))
+    return (entity for entity in found if not _is_host(entity["_id"]))
 
 
 def _parents_of(db: Store, entity_ids: Iterable[str]) -> dict[str, list[str]]:

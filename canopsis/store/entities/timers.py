@@ -162,7 +162,7 @@ def updates_if_unchanged(changes: Iterable[tuple[Document, Document]]) -> list[O
 def _change(fields: Document) -> Document:
     kept = {name: value for name, value in fields.items() if value is not None}
     both = {"$set": kept, "$unset": dict.fromkeys(fields.keys() - kept.keys(), "")}
-    return {operator: each for operator, each in both.items() if each}
+    return {operator: fields for operator, fields in both.items() if fields}
 
 
 def announce_infos(db: Store) -> None:

@@ -368,7 +368,7 @@ def _newest_of(
             part = keys[begin : begin + _ENTITIES_PER_QUERY]
             few = _find_if_few(db, part, limit=depth, first_segment=first_segment)
             ids |= _newest_with(db, part, depth) if few is None else few
-        wanted = sorted(each for each in ids if each >= first_segment)
+        wanted = sorted(segment_id for segment_id in ids if segment_id >= first_segment)
         yield from db[COLLECTION].find({"_id": {"$in": wanted}}, {"z": 1}, batch_size=50).sort("_id", ASCENDING)
 
 
@@ -377,7 +377,7 @@ def _find_if_few(db: Store, keys: Sequence[Document], *, limit: int, first_segme
 
     New entities and hosts without a check have none. One index scan shows that, instead of a subquery for each.
     """
-    combined = [key for each in keys for key in each["k"]]
+    combined = [key for lookup in keys for key in lookup["k"]]
     if len(combined) > _MAX_COMBINED_KEYS:
         return None
     condition = {"entities": {"$in": combined}, "_id": {"$gte": first_segment}}

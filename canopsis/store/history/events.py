@@ -46,8 +46,8 @@ _LIST = Listing(
     by_key=True,
     entity="entity_id",
 )
-_TYPES = tuple(name for name, each in EVENT_TYPES.items() if each.kept)
-_WITH_STATE = tuple(name for name, each in EVENT_TYPES.items() if "state" in each.struct.__struct_fields__)
+_TYPES = tuple(name for name, declared in EVENT_TYPES.items() if declared.kept)
+_WITH_STATE = tuple(name for name, declared in EVENT_TYPES.items() if "state" in declared.struct.__struct_fields__)
 _SEARCHED = (*subject.ENTITY_NAMES, "output")
 _MAX_CLOCK_SKEW = 300.0
 _ID_PRECISION = 0.005
@@ -216,11 +216,13 @@ class _Scan:
 def _matcher(db: Store, query: EventQuery) -> Matcher:
     """Return a predicate that applies the query's filters and scope to an event. Raises InputError, StoreError."""
     matches, scope = pattern.compile(_pattern(query)), members.narrow_scope(db, query).within
-    excluded = [_matcher(db, each) for each in query.excluded]
+    excluded = [_matcher(db, exclusion) for exclusion in query.excluded]
     if scope is None and not excluded:
         return matches
     return lambda event: (
-        matches(event) and (scope is None or scope.holds(event.entity_id)) and not any(each(event) for each in excluded)
+        matches(event)
+        and (scope is None or scope.holds(event.entity_id))
+        and not any(exclusion(event) for exclusion in excluded)
     )
 
 

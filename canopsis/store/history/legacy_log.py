@@ -60,7 +60,7 @@ def read(documents: Sequence[Document]) -> tuple[list[tuple[float, Event]], list
 
 def inserts(read: Sequence[tuple[float, Event]]) -> Iterator[Insert]:
     """Yield the inserts that copy legacy events to the event log. They keep their arrival times and get fixed ids."""
-    for received, group in groupby(sorted(read, key=lambda each: each[0]), key=lambda each: each[0]):
+    for received, group in groupby(sorted(read, key=lambda pair: pair[0]), key=lambda pair: pair[0]):
         for document in segments.pack([event for _, event in group], {}, received):
             # Their metric values are moved to hourly documents separately.
             yield Insert(document | {"v": b""})

@@ -135,4 +135,8 @@ def find_ids_about(db: Store, entity_ids: list[str]) -> list[str]:
     """Return the incidents that are about some of these entities, and that no alarm of another entity is linked to."""
     with store_errors("reading major incidents"):
         found = msgspec.convert(list(db[COLLECTION].find({"entity_ids": {"$in": entity_ids}})), list[StoredIncident])
-    return [each.id for each in found if all(alarm.cause_id or alarm.entity_id in entity_ids for alarm in each.alarms)]
+    return [
+        incident.id
+        for incident in found
+        if all(alarm.cause_id or alarm.entity_id in entity_ids for alarm in incident.alarms)
+    ]

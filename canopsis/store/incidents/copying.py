@@ -76,9 +76,11 @@ class _CopyPass:
         self._copy_published_updates()
         inserts = self._insert_new_entries()
 
-        incident.alarms = sorted(self._alarms.values(), key=lambda each: (bool(each.cause_id), each.began, each.name))
+        incident.alarms = sorted(
+            self._alarms.values(), key=lambda alarm: (bool(alarm.cause_id), alarm.began, alarm.name)
+        )
         downtimes = downtime.measure(self._db, incident, self._now)
-        service_ids = {*incident.business_services, *(each.business_service for each in downtimes)}
+        service_ids = {*incident.business_services, *(downtime.business_service for downtime in downtimes)}
         entity_ids = {*(alarm.entity_id for alarm in incident.alarms), *map(business_service_entity, service_ids)}
         fields = {
             "alarms": incident.alarms,
@@ -126,7 +128,7 @@ class _CopyPass:
         }
         new = list(rows.find(is_new, ["cause.alarm_id"], limit=room + 1, hint="by_cause")) if linked else []
         self._incident.truncated |= len(new) > room
-        changed = [(each["_id"], each["cause"]["alarm_id"]) for each in new[:room]]
+        changed = [(document["_id"], document["cause"]["alarm_id"]) for document in new[:room]]
 
         # These are read by id, because a follower that outlasts its cause leaves the group.
         for stored in rows.find({"_id": {"$in": known}}, ["steps.type", "steps.value"]):
@@ -166,10 +168,10 @@ class _CopyPass:
     def _insert_new_entries(self) -> list[Operation]:
         copied = entries.read_copied_kinds(self._db, self._incident.id)
         counts = Counter(copied.values())
-        new = {each.id: each for each in self._entries if each.id not in copied}
+        new = {entry.id: entry for entry in self._entries if entry.id not in copied}
         inserts: list[Operation] = []
         # What is closest to the declaration matters most: an alarm may have flapped for weeks before.
-        for entry in sorted(new.values(), key=lambda each: abs(each.t - self._incident.declared)):
+        for entry in sorted(new.values(), key=lambda entry: abs(entry.t - self._incident.declared)):
             counts[entry.kind] += 1
             if counts[entry.kind] <= MAX_ENTRIES_OF_KIND:
                 inserts.append(entries.insert(self._incident.id, entry, is_copy=True))

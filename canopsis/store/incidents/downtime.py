@@ -39,4 +39,4 @@ def measure(db: Store, incident: MajorIncident, now: float) -> list[IncidentDown
                 outside_hours=int(totals.outside_hours),
             )
         )
-    return sorted(downtimes, key=lambda each: (-each.down, each.name))
+    return sorted(downtimes, key=lambda downtime: (-downtime.down, downtime.name))

@@ -35,7 +35,7 @@ from canopsis.store.mongo.prefilter import build_prefilter
 MAX_ALARMS_SHOWN = 100
 
 _SHOWN = ("component", "resource", "state", "output")
-_NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if each.required)
+_NEEDED = tuple(field.encode_name for field in msgspec.structs.fields(Alarm) if field.required)
 _BATCH = 2000
 
 _OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type", BUSINESS_SERVICES: BUSINESS_SERVICES}
@@ -97,7 +97,7 @@ def find_covered(
         first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda each: _severity_key(*states[each]))
         stored = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
         shown = (document | of_alerts.get(document["_id"], {}) for document in stored)
-        found.worst = sorted(shown, key=lambda each: first.index(each["_id"]))
+        found.worst = sorted(shown, key=lambda alarm: first.index(alarm["_id"]))
     return found
 
 
@@ -112,17 +112,19 @@ def _find_checked_hosts(db: Store, entity_ids: set[str], host_checks: Sequence[M
     fields = {"component", "connectors", BUSINESS_SERVICES, *FACTS}
     for batch in _batches(db, entities.COLLECTION, {"_id": {"$in": services}}, fields, until):
         known = entities.with_hosts(db, batch)
-        for each in batch:
-            subject = subject_of(each["_id"], entities.facts_of(each["_id"], known), each.get("connectors", ()))
+        for document in batch:
+            subject = subject_of(
+                document["_id"], entities.facts_of(document["_id"], known), document.get("connectors", ())
+            )
             if any(matches(subject | {"state": STATES.index("critical")}) for matches in host_checks):
-                hosts.add(each["component"])
+                hosts.add(document["component"])
     return hosts
 
 
 def _find_grouped_entities(db: Store, cause_ids: Sequence[str], until: float) -> Iterator[str]:
     """Yield the entity ids of the open alarms that are currently grouped under these root-cause alarms."""
     for batch in _batches(db, alarms.COLLECTION, grouped_under_pattern(cause_ids), {"entity_id"}, until):
-        yield from (each["entity_id"] for each in batch)
+        yield from (document["entity_id"] for document in batch)
 
 
 def _find_dependents(db: Store, hosts: set[str], until: float) -> Iterator[str]:
@@ -132,8 +134,8 @@ def _find_dependents(db: Store, hosts: set[str], until: float) -> Iterator[str]:
         links = [{"component": {"$in": level}}, {"parents": {"$in": [id_of(name) for name in level]}}]
         children: set[str] = set()
         for batch in _batches(db, entities.COLLECTION, {"$or": links, "deleted": None}, {"type", "component"}, until):
-            yield from (each["_id"] for each in batch)
-            children.update(each["component"] for each in batch if each["type"] == "component")
+            yield from (document["_id"] for document in batch)
+            children.update(document["component"] for document in batch if document["type"] == "component")
         level = sorted(children - visited)
         visited |= children
 
@@ -147,8 +149,8 @@ def unknown_ids(db: Store, entity_ids: Sequence[str]) -> list[str]:
     """Return the ids in ``entity_ids`` that belong to no stored entity, in order. Raises StoreError."""
     with store_errors("reading entities"):
         found = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
-        there = {each["_id"] for each in found}
-    return [each for each in dict.fromkeys(entity_ids) if each not in there]
+        there = {document["_id"] for document in found}
+    return [entity_id for entity_id in dict.fromkeys(entity_ids) if entity_id not in there]
 
 
 def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[tuple[Alarm, Alert | None]]:
@@ -178,13 +180,15 @@ def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> It
     inherits = bool(fields - {"connectors"})
     wanted = build_entity_prefilter(db, pattern, until)
     for batch in _batches(db, entities.COLLECTION, wanted, {"_id", *fields}, until):
-        known = {each["_id"]: each for each in batch}
+        known = {document["_id"]: document for document in batch}
         hosts = {host for host in map(host_of, known) if inherits and host and host not in known}
         for more in _batches(db, entities.COLLECTION, {"_id": {"$in": list(hosts)}}, {"deleted", *fields}, until):
-            known |= {each["_id"]: each for each in more}
-        for each in batch:
-            if matches(subject_of(each["_id"], entities.facts_of(each["_id"], known), each.get("connectors", ()))):
-                yield each["_id"]
+            known |= {document["_id"]: document for document in more}
+        for document in batch:
+            if matches(
+                subject_of(document["_id"], entities.facts_of(document["_id"], known), document.get("connectors", ()))
+            ):
+                yield document["_id"]
 
 
 def build_entity_prefilter(db: Store, pattern: Mapping[str, Any], until: float) -> Condition:
@@ -206,7 +210,9 @@ def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[C
             own := build_prefilter(pattern, {name: _fields_to_read(name)[0]}.get)
         ):
             found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
-            yield {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
+            yield {
+                "$or": [own, {"component": {"$in": [document["component"] for batch in found for document in batch]}}]
+            }
 
 
 def _info_in(name: str) -> str:

@@ -56,7 +56,7 @@ def of_entity(
 def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[Step] | None:
     """Return enough of an alarm's history to know its state and maintenance status at ``since``; None on timeout."""
     counter, steps = split_counter(msgspec.convert(alarm["steps"], list[Step]))
-    marks = sum(counter.counts.get(each, 0) for each in (ENTER, LEAVE)) if counter else 0
+    marks = sum(counter.counts.get(step_type, 0) for step_type in (ENTER, LEAVE)) if counter else 0
     segments, older = [steps], alarm.get("older", "")
     has_state = has_mark = False
     while monotonic() < deadline:
@@ -65,7 +65,7 @@ def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[St
         is_enough = has_state and (has_mark or not marks)
         segment = alarm_steps.get(db, older) if older and not is_enough else None
         if segment is None:
-            return [step for each in reversed(segments) for step in each]
+            return [step for segment in reversed(segments) for step in segment]
         segments.append(msgspec.convert(segment["steps"], list[Step]))
         marks -= sum(step.type in (ENTER, LEAVE) for step in segments[-1])
         older = segment["older"]

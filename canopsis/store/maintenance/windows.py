@@ -92,7 +92,9 @@ def _at(db: Store, when: TimeFilter) -> Condition:
         return current if when.name == "current" else {"ends": {"$lte": when.now}}
     is_active = when.name == "active"
     recurs: Condition = {"rule.rrule": {"$exists": True}}
-    following = ((each["id"], schedule_of(each).next(when.now)) for each in _read(db, current | recurs, TIME_FIELDS))
+    following = (
+        (window["id"], schedule_of(window).next(when.now)) for window in _read(db, current | recurs, TIME_FIELDS)
+    )
     recurring = [name for name, period in following if period and (period.start <= when.now) == is_active]
     once = {"rule.rrule": None, "rule.start": {"$lte" if is_active else "$gt": date_of(when.now)}}
     return current | {"rule.enabled": True, "$or": [once, {"id": {"$in": recurring}}]}
@@ -135,8 +137,11 @@ def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Doc
             x for name in (rules.COLLECTION, rules.PAST) for x in db[name].find(_USABLE_WINDOWS | condition, shown)
         ]
     return [
-        WindowVersion(each["rule"] | extra, Period((each.get("since") or each["created"]).timestamp(), each["ends"]))
-        for each in found
+        WindowVersion(
+            document["rule"] | extra,
+            Period((document.get("since") or document["created"]).timestamp(), document["ends"]),
+        )
+        for document in found
     ]
 
 
@@ -145,15 +150,15 @@ def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow
     wanted = _USABLE_WINDOWS | {"ends": {"$gt": now}} | _in_scope(scope)
     sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
     with store_errors("reading maintenance windows"):
-        weigh(sum(each["size"] for each in db[rules.COLLECTION].aggregate(sizes)))
-        found = sorted(db[rules.COLLECTION].find(wanted), key=lambda each: each["id"])
-    return [each["rule"] | {"rev": each["rev"], "updated": each["updated"]} for each in found]
+        weigh(sum(row["size"] for row in db[rules.COLLECTION].aggregate(sizes)))
+        found = sorted(db[rules.COLLECTION].find(wanted), key=lambda document: document["id"])
+    return [document["rule"] | {"rev": document["rev"], "updated": document["updated"]} for document in found]
 
 
 def current_ids(db: Store, now: float, expression: str) -> list[str]:
     """Return the ids of the enabled, unfinished windows whose id matches a regular expression. Raises StoreError."""
     wanted = {"ends": {"$gt": now}, "rule.enabled": True, "rule.id": {"$regex": expression}}
-    return [each["id"] for each in _read(db, wanted, ())]
+    return [window["id"] for window in _read(db, wanted, ())]
 
 
 def _overlap_filter(since: float, until: float) -> Condition:
@@ -163,7 +168,7 @@ def _overlap_filter(since: float, until: float) -> Condition:
 def _read(db: Store, condition: Condition, fields: Sequence[str]) -> list[Document]:
     with store_errors("reading maintenance windows"):
         found = db[rules.COLLECTION].find(_USABLE_WINDOWS | condition, [f"rule.{name}" for name in ("id", *fields)])
-        return [each["rule"] for each in found]
+        return [document["rule"] for document in found]
 
 
 def _in_scope(scope: Scope | None) -> Condition:

@@ -252,7 +252,7 @@ def sort_order(sort: str, listing: Listing) -> Order:
     if name in listing.indexed:
         return [(field, direction)]
     fields = [field, listing.then[field]] if field in listing.then else [field]
-    return [(each, direction) for each in (*fields, "_id")]
+    return [(field, direction) for field in (*fields, "_id")]
 
 
 def check_paging(paging: Paging) -> None:

@@ -173,9 +173,13 @@ def _apply_collection(db: Store, collection: str, operations: Sequence[Operation
     updates = _insert_new(db, collection, upserts, done)
     inserts = [operation.document for operation in operations if isinstance(operation, Insert)]
     rest: list[UpdateMany | DeleteOne] = [
-        UpdateMany(each.where, each.change) for each in operations if isinstance(each, Update)
+        UpdateMany(operation.where, operation.change) for operation in operations if isinstance(operation, Update)
     ]
-    rest += [DeleteOne({"_id": each.id, **(each.where or {})}) for each in operations if isinstance(each, Delete)]
+    rest += [
+        DeleteOne({"_id": operation.id, **(operation.where or {})})
+        for operation in operations
+        if isinstance(operation, Delete)
+    ]
     if updates:
         _update(db, collection, updates, done)
     if inserts:

@@ -71,7 +71,7 @@ def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
     write = notifications.build_insert("", {**digest.alert, "people": digest.people}, digest.happened, now, lane.name)
     # The dispatcher needs its result, which is also the result of every notification in it.
     write.document["watched"] = True
-    lines, alarms = msgspec.to_builtins(digest.folded), sorted({each.alarm_id for each in digest.folded})
+    lines, alarms = msgspec.to_builtins(digest.folded), sorted({item.alarm_id for item in digest.folded})
     write.document.update(_id=digest.id, alarm_id="", entity_id="", event_id="")
     write.document.update(subject=digest.subject, folded=len(lines), lines=lines, alarms=alarms)
     notifications.add(db, write)
@@ -88,7 +88,7 @@ def find_pending(db: Store, lane: Lane) -> list[PendingDigest]:
         for digest in found:
             if not digest["attempts"]:
                 _mark_included(db, digest["_id"])
-    return [PendingDigest(each["_id"], each["wake_at"], frozenset(each["alarms"])) for each in found]
+    return [PendingDigest(document["_id"], document["wake_at"], frozenset(document["alarms"])) for document in found]
 
 
 def record_withdrawals(db: Store, digest: ClaimedNotification) -> bool:
@@ -96,7 +96,7 @@ def record_withdrawals(db: Store, digest: ClaimedNotification) -> bool:
 
     Returns whether the digest has shrunk since its last attempt. Raises StoreError.
     """
-    remaining = [each.notification_id for each in digest.folded]
+    remaining = [item.notification_id for item in digest.folded]
     with store_errors("withdrawing notifications"):
         db[COLLECTION].update_many({"digest": digest.id, "_id": {"$nin": remaining}}, WITHDRAWAL)
         change = {"$set": {"folded": len(remaining)}} if remaining else WITHDRAWAL

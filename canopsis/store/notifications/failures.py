@@ -99,7 +99,7 @@ def _label_if_configured(db: Store, lane: Lane) -> str | None:
     items = list(db[rules.COLLECTION].find(naming, ["kind", "id", "rule.name"]).sort("id"))
     if (is_mail or is_account or phone_owner) and not items:
         return None
-    people = ", ".join(each["rule"].get("name") or each["id"] for each in items if each["kind"] == "contact")
+    people = ", ".join(item["rule"].get("name") or item["id"] for item in items if item["kind"] == "contact")
     if is_account:
         return f"{address.partition(':')[0]} to {people or account_contact_id(address)}"
     return f"{'mail to' if is_mail else 'receiver'} {address}" + (f" ({people})" if people else "")

@@ -46,10 +46,14 @@ def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
     """Return each alarm's notification state per rule, converting the format of earlier releases. Raises StoreError."""
     with store_errors("reading notices"):
         documents = list(db[COLLECTION].find({"alarm_id": {"$in": sorted(alarm_ids)}}, batch_size=_BATCH_SIZE))
-    legacy = [each for each in documents if legacy_notices.is_legacy(each)]
-    notices = msgspec.convert([each for each in documents if not legacy_notices.is_legacy(each)], list[Notice])
+    legacy = [document for document in documents if legacy_notices.is_legacy(document)]
+    notices = msgspec.convert(
+        [document for document in documents if not legacy_notices.is_legacy(document)], list[Notice]
+    )
     if legacy:
-        last_messages = notifications.last_message_ids(db, {each["alarm_id"] for each in legacy if "told" in each})
+        last_messages = notifications.last_message_ids(
+            db, {document["alarm_id"] for document in legacy if "told" in document}
+        )
         for document in legacy:
             sent = last_messages.get((document["alarm_id"], document["rule"]), {})
             notices.append(legacy_notices.convert_notice(document, sent))
@@ -77,7 +81,7 @@ def find_paged_alarm_ids(db: Store, contact_id: str, limit: int) -> list[str]:
     with store_errors("reading notices"):
         found = db[COLLECTION].find({"phase": {"$in": _OPEN_PHASES}, "recipients": was_paged}, ["alarm_id"])
         # In this order, the limit cuts off the phase "handled" first.
-        return sorted({each["alarm_id"] for each in found.sort("phase", DESCENDING).limit(limit)})
+        return sorted({document["alarm_id"] for document in found.sort("phase", DESCENDING).limit(limit)})
 
 
 def find_due(db: Store, now: float, limit: int) -> list[str]:
@@ -85,7 +89,7 @@ def find_due(db: Store, now: float, limit: int) -> list[str]:
     condition = {"wake_at": {"$gte": 0, "$lte": now}}
     with store_errors("reading notices"):
         found = db[COLLECTION].find(condition, ["alarm_id"], sort=[("wake_at", ASCENDING)], limit=limit)
-        return [each["alarm_id"] for each in found]
+        return [document["alarm_id"] for document in found]
 
 
 def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
@@ -106,7 +110,7 @@ def _find_followers(db: Store, condition: Document) -> list[tuple[str, Problem]]
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
         found = db[COLLECTION].find(condition, fields, batch_size=_BATCH_SIZE)
-        return [(each["under"], _problem_of(each)) for each in found if each.get("under")]
+        return [(document["under"], _problem_of(document)) for document in found if document.get("under")]
 
 
 def _problem_of(document: Document) -> Problem:

@@ -281,7 +281,7 @@ def notified_pairs(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]
     pair = {"alarm_id": "$alarm_id", "rule": "$rule"}
     stages: list[Document] = [{"$match": {"alarm_id": {"$in": sorted(alarm_ids)}}}, {"$group": {"_id": pair}}]
     with store_errors("reading notifications"):
-        return {(each["_id"]["alarm_id"], each["_id"]["rule"]) for each in db[COLLECTION].aggregate(stages)}
+        return {(row["_id"]["alarm_id"], row["_id"]["rule"]) for row in db[COLLECTION].aggregate(stages)}
 
 
 def last_message_ids(db: Store, alarm_ids: Collection[str]) -> dict[tuple[str, str], dict[str, str]]:
@@ -311,7 +311,7 @@ def _first_wake_times(db: Store, field: Literal["receiver", "rule"], condition: 
         {"$sort": {field: ASCENDING, "wake_at": ASCENDING}},
         {"$group": {"_id": f"${field}", "since": {"$first": "$wake_at"}}},
     ]
-    return {Lane(field, each["_id"]): each["since"] for each in db[COLLECTION].aggregate(stages)}
+    return {Lane(field, row["_id"]): row["since"] for row in db[COLLECTION].aggregate(stages)}
 
 
 def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> ClaimedNotification | None:

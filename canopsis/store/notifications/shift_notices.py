@@ -22,7 +22,7 @@ def read_records(db: Store) -> dict[str, Document]:
     """Return the records by their owner, such as ``rota ops`` or ``contact alice``. Raises StoreError."""
     with store_errors("reading the progress of shift notices"):
         found = db[COLLECTION].find({"_id": {"$regex": f"^{_ID_PREFIX}"}})
-        return {each["_id"].removeprefix(_ID_PREFIX): each for each in found}
+        return {document["_id"].removeprefix(_ID_PREFIX): document for document in found}
 
 
 def record_id(owner: str) -> str:

@@ -53,12 +53,12 @@ def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSet
         found = list(rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE))
         incidents = [each for each in found if alarm_sums.is_incident(each)]
         for part in _in_batches(incidents):
-            wanted = {"cause.alarm_id": {"$in": [each["_id"] for each in part]}}
+            wanted = {"cause.alarm_id": {"$in": [alarm["_id"] for alarm in part]}}
             for follower in rows.find(wanted, ["cause.alarm_id", *of_subjects], batch_size=_BATCH_SIZE):
                 followers[follower["cause"]["alarm_id"]].append(follower)
             _restore_needed_steps(db, part)
         for part in _in_batches(found) if db[runs.COLLECTION].find_one({}, ["_id"]) else ():
-            results = runs.automatic_results(db, [each["_id"] for each in part])
+            results = runs.automatic_results(db, [alarm["_id"] for alarm in part])
             for alarm in part:
                 alarm["automatic_run"] = results.get(alarm["_id"])
     revision = _revision([each["rev"] for each in found if each["open"]])

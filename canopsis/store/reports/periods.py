@@ -71,7 +71,9 @@ def next_stale(db: Store, skipped: Collection[str] = ()) -> StalePeriod | None:
     with store_errors("reading the periods of reports"):
         found = [StalePeriod(x["_id"], x["stale"]) for x in db[COLLECTION].find({"stale": {"$gt": ""}}, ["stale"])]
     return max(
-        (each for each in found if each.name not in skipped), key=lambda each: (len(each.name), each.name), default=None
+        (period for period in found if period.name not in skipped),
+        key=lambda period: (len(period.name), period.name),
+        default=None,
     )
 
 

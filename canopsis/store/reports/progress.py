@@ -54,13 +54,13 @@ def update(**fields: object) -> Operation:
         "$set": {name: value for name, value in fields.items() if value is not None},
         "$unset": {name: True for name, value in fields.items() if value is None},
     }
-    return Upsert(SUMS, {operator: each for operator, each in changes.items() if each})
+    return Upsert(SUMS, {operator: fields for operator, fields in changes.items() if fields})
 
 
 def schedule_states(db: Store) -> dict[str, ScheduleState]:
     with store_errors("reading the progress of reports"):
         found = list(db[COLLECTION].find({"_id": {"$ne": SUMS}}))
-    return {each["_id"].removeprefix(_SCHEDULE): msgspec.convert(each, ScheduleState) for each in found}
+    return {document["_id"].removeprefix(_SCHEDULE): msgspec.convert(document, ScheduleState) for document in found}
 
 
 def schedule_key(schedule_id: str) -> str:

@@ -90,7 +90,7 @@ def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
         wanted = [name]
     elif kind == "team":
         stored: Mapping[str, Mapping[str, Any]] = rules.of_kind(db, business_service.KIND.name, 0)
-        wanted = [service_id for service_id, each in stored.items() if each.get("team") == name]
+        wanted = [service_id for service_id, service in stored.items() if service.get("team") == name]
     elif kind == "site":
         return []
     versions: dict[str, Sequence[Version]] = {
@@ -99,9 +99,9 @@ def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
         if request.is_visible(business_service_entity(service_id))
     }
     previous = figures.of_period(db, versions, request.period.previous().name, request.now)
-    earlier = {each.business_service: each for each in previous}
+    earlier = {row.business_service: row for row in previous}
     current = figures.of_period(db, versions, request.period.name, request.now)
-    return [SlaResult(each, earlier.get(each.business_service)) for each in current]
+    return [SlaResult(row, earlier.get(row.business_service)) for row in current]
 
 
 def workloads(db: Store, request: ReportRequest) -> list[Workload]:

@@ -72,7 +72,7 @@ def of_parts(db: Store, period: str) -> SumsBySubject:
     parts = [f"{period}-{number:02}" for number in range(1, 32)]
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find({"period": {"$in": parts}})
-        return added_up(item for each in found for item in decode(each["z"]).items())
+        return added_up(item for document in found for item in decode(document["z"]).items())
 
 
 def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
@@ -80,7 +80,7 @@ def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
     ids = [f"{part} {subject}" for part in _largest_parts(period.first, period.stop)]
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find({"_id": {"$in": ids}})
-        return added_up(item for each in found for item in decode(each["z"]).items())[subject]
+        return added_up(item for document in found for item in decode(document["z"]).items())[subject]
 
 
 def needs_days_before(period: CalendarPeriod, day: date) -> bool:

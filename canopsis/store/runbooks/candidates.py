@@ -23,4 +23,4 @@ def find_revisions(db: Store, patterns: Sequence[Document], since: float) -> dic
         wanted["$or"] = choices
     with store_errors("reading alarms"):
         found = db[alarms.COLLECTION].find(wanted, ["rev"], sort=[("created", DESCENDING)])
-        return {each["_id"]: each["rev"] for each in found}
+        return {document["_id"]: document["rev"] for document in found}

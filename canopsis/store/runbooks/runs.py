@@ -152,7 +152,7 @@ def automatic_results(db: Store, alarm_ids: Collection[str]) -> dict[str, Docume
 def _find(db: Store, condition: Document, attempt: Attempt = skip_nothing) -> list[Run]:
     with store_errors("reading runs"):
         documents = list(db[COLLECTION].find(condition))
-    found = decode_each("run", documents, lambda each: msgspec.convert(each, Run), attempt)
+    found = decode_each("run", documents, lambda document: msgspec.convert(document, Run), attempt)
     return sorted(found.values(), key=lambda run: (run.created, run.id))
 
 

@@ -72,4 +72,4 @@ def _read(db: Store, condition: Document, fields: Sequence[str], limit: int = 0)
     shown = ["updated", *(f"rule.{name}" for name in ("id", *TIME_FIELDS, *fields))]
     with store_errors("reading maintenance windows"):
         found = db[rules.COLLECTION].find(_PLANNED_WORK | condition, shown, sort=[("ends", 1)], limit=limit)
-        return [each["rule"] | {"saved": each["updated"].timestamp()} for each in found]
+        return [document["rule"] | {"saved": document["updated"].timestamp()} for document in found]

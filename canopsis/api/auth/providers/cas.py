@@ -80,8 +80,8 @@ class Cas(RedirectLogin):
         if success is None or not name:
             return None
         attributes: dict[str, list[str]] = {}
-        for each in success.iterfind(f"{_NAMESPACE}attributes/*"):
-            attributes.setdefault(each.tag.rpartition("}")[2], []).append((each.text or "").strip())
+        for attribute in success.iterfind(f"{_NAMESPACE}attributes/*"):
+            attributes.setdefault(attribute.tag.rpartition("}")[2], []).append((attribute.text or "").strip())
         full_name, mail = (
             next(iter(attributes.get(key, ())), "") for key in (self._settings.full_name, self._settings.mail)
         )

@@ -113,7 +113,7 @@ class Ldap(PasswordChecker):
     def _person_from_entry(self, reader: LdapReader, entry: LdapEntry, typed: str) -> Person:
         """Build the user's profile, including groups, from an LDAP entry. ``typed`` is the name entered at login."""
         names = entry.texts(self._settings.name) or [typed]
-        name = next((each for each in names if each.casefold() == typed.casefold()), names[0])
+        name = next((name for name in names if name.casefold() == typed.casefold()), names[0])
         subject = next(
             (entry.attributes[attribute.lower()][0].hex() for attribute in ID_ATTRIBUTES if entry.texts(attribute)),
             entry.dn,
@@ -130,10 +130,10 @@ class Ldap(PasswordChecker):
         seen: set[str] = set()
         level, extra_filter = [entry], f"(memberUid={escape_filter_chars(name)})"
         for _ in range(self._settings.group_depth):
-            parents = {each.dn.casefold(): each for each in self._parent_groups(reader, level, extra_filter)}
+            parents = {group.dn.casefold(): group for group in self._parent_groups(reader, level, extra_filter)}
             level = [group for dn, group in parents.items() if dn not in seen][: MAX_GROUPS - len(seen)]
             extra_filter = ""
-            seen.update(each.dn.casefold() for each in level)
+            seen.update(group.dn.casefold() for group in level)
             for group in level:
                 yield from (group.dn, *(group.texts("cn") or [parse_dn(group.dn)[0][1]]))
             if not level:
@@ -182,7 +182,7 @@ def _primary_group(entry: LdapEntry) -> bytes:
 
     It equals the user's own SID, except for the last four bytes, which hold the group id in little-endian order.
     """
-    user_sid, group_id = (next(iter(entry.attributes.get(each.lower(), ())), b"") for each in _PRIMARY)
+    user_sid, group_id = (next(iter(entry.attributes.get(attribute.lower(), ())), b"") for attribute in _PRIMARY)
     return user_sid[:-4] + int(group_id).to_bytes(4, "little") if user_sid and group_id else b""
 
 

@@ -81,10 +81,10 @@ class LdapReader:
             raise LoginServerError(
                 f"{self._connection.server.host}: {result['description']} below {base}; check the LDAP server's log"
             )
-        found = [each for each in self._connection.response or () if each["type"] == "searchResEntry"]
+        found = [result for result in self._connection.response or () if result["type"] == "searchResEntry"]
         return [
-            LdapEntry(each["dn"], {name.lower(): values for name, values in each["raw_attributes"].items()})
-            for each in found
+            LdapEntry(entry["dn"], {name.lower(): values for name, values in entry["raw_attributes"].items()})
+            for entry in found
         ]
 
 

@@ -117,8 +117,8 @@ class OpenIdConnect(RedirectLogin):
     def _person(self, claims: Claims) -> Person:
         """Build the user's profile from the claims. Raises RequestError (403) if the name or groups are withheld."""
         name, full_name, mail = (
-            next(iter(string_values(_claim(claims, each))), "")
-            for each in (self._settings.name, self._settings.full_name, self._settings.mail)
+            next(iter(string_values(_claim(claims, claim))), "")
+            for claim in (self._settings.name, self._settings.full_name, self._settings.mail)
         )
         name = name or _verified_mail(claims)
         groups = _groups(claims, self._settings.groups)

@@ -143,13 +143,13 @@ def with_names(stored_alert: Mapping[str, Any], people: Mapping[str, str], teams
     context = stored_alert.get(CONTEXT_KEY, {})
     marks = [stored_alert.get(name) for name in ("ack", "snooze", "cancel")]
     mentioned = [
-        each.get("author") for each in (*marks, *stored_alert.get("steps", ()), context.get("request")) if each
+        record.get("author") for record in (*marks, *stored_alert.get("steps", ()), context.get("request")) if record
     ]
     assignee = (stored_alert.get("assignee") or {}).get("name", "")
     mentioned += [stored_alert.get("owner"), assignee]
     names = {
-        "person_names": {each: people[each] for each in mentioned if each in people},
-        "team_names": {each: teams[each] for each in (stored_alert.get("team", ""), assignee) if each in teams},
+        "person_names": {name: people[name] for name in mentioned if name in people},
+        "team_names": {name: teams[name] for name in (stored_alert.get("team", ""), assignee) if name in teams},
     }
     return {**stored_alert, CONTEXT_KEY: {**context, **names}}
 

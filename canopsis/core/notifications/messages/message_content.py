@@ -139,7 +139,7 @@ def describe_alarm(
     facts += _change_facts(alert, changes)
 
     is_active = message_status(alert, happened) in ACTIVE_STATUSES
-    followers = sorted(alert.get("behind", ()), key=lambda each: -WEIGHTS[each["state"]])[:MAX_LISTED]
+    followers = sorted(alert.get("behind", ()), key=lambda follower: -WEIGHTS[follower["state"]])[:MAX_LISTED]
     unlisted = alert["followers"]["alarms"] - len(followers) if followers else 0
     job_output = context.repair_output and f"Output of the job:\n{escape_controls(context.repair_output)}"
     content = MessageContent(

@@ -465,7 +465,7 @@ class Escalator:
             return MessageContext(occasion=occasion)
         page = recipient.page if recipient.is_current else None
         late = [problem for problem in self.problems if page is not None and not page.covers_joining(problem.joined_at)]
-        names = tuple(each.name for each in late[:MAX_NAMED])
+        names = tuple(problem.name for problem in late[:MAX_NAMED])
         return MessageContext(occasion=occasion, new_followers=len(late or self.problems), late_followers=names)
 
     def _waiting_since(self, recipient: Recipient) -> float | None:
@@ -536,7 +536,7 @@ class Escalator:
         if run.escalates and run.step + 1 < len(self.rule.steps):
             next_at = self._next_step_at
             following = self._situation.directory.audience(self.rule.steps[run.step + 1].to, self._owners, next_at)
-            next_to = tuple(dict.fromkeys(each.label for each in following.destinations.values()))
+            next_to = tuple(dict.fromkeys(destination.label for destination in following.destinations.values()))
 
         return structs.replace(
             message.context,

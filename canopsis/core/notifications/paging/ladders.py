@@ -31,12 +31,12 @@ def apply_results(
     notice: Notice, recipient: Recipient, *, ladder: Ladder, results: Mapping[str, DeliveryResult]
 ) -> DeliveryResult:
     """Record the delivery result of each channel, and return the result of the page as a whole."""
-    sent = tuple(structs.replace(each, result=results.get(each.notification_id, each.result)) for each in ladder.sent)
+    sent = tuple(structs.replace(rung, result=results.get(rung.notification_id, rung.result)) for rung in ladder.sent)
     recipient.ladder = ladder = structs.replace(ladder, sent=sent)
     if ladder.is_delivered:
         return DeliveryResult.DELIVERED
     may_try_more = bool(ladder.waiting or ladder.reserve) and (recipient.is_current or notice.past is not None)
-    if may_try_more or any(each.result is DeliveryResult.PENDING for each in sent):
+    if may_try_more or any(rung.result is DeliveryResult.PENDING for rung in sent):
         return DeliveryResult.PENDING
     return DeliveryResult.FAILED
 
@@ -61,7 +61,9 @@ class _LadderSender:
             for recipient in notice.recipients
             if is_ladder(recipient.name)
         ]
-        self._ladders = {each.ladder.page_id: each.ladder for _, each in self._people if each.ladder is not None}
+        self._ladders = {
+            recipient.ladder.page_id: recipient.ladder for _, recipient in self._people if recipient.ladder is not None
+        }
         """The ladders by the id of their page. Rules that share a page also share its ladder."""
         self._outgoing: list[OutgoingMessage] = []
 
@@ -81,7 +83,7 @@ class _LadderSender:
         for _, recipient in self._people:
             recipient.ladder = self._ladder_of(recipient)
             if recipient.ladder is not None:
-                recipient.note_channels(each.channel for each in recipient.ladder.sent)
+                recipient.note_channels(rung.channel for rung in recipient.ladder.sent)
                 self._withdraw_if_needless(recipient.name, recipient.ladder)
         return self._outgoing
 
@@ -97,7 +99,7 @@ class _LadderSender:
     def _matching_channels(self, person: Contact, state: int, *, without: Collection[str]) -> dict[str, float]:
         """Return the delay of each channel that matches now, by destination, the earliest first."""
         delays: dict[str, float] = {}
-        for channel in sorted(person.channels, key=lambda each: each.delay):
+        for channel in sorted(person.channels, key=lambda channel: channel.delay):
             name = self._directory.destination_name(channel.to, person)
             if name is not None and channel.to not in without and channel.matches(state, self._now, person.timezone):
                 delays.setdefault(name, channel.delay)
@@ -176,7 +178,7 @@ class _LadderSender:
         """Page the next channels, and any others that are due. After the last channel, page the reserve."""
         if ladder.waiting:
             until = max(self._now, ladder.waiting[0].at)
-            channels = [each.channel for each in ladder.waiting if each.at <= until]
+            channels = [rung.channel for rung in ladder.waiting if rung.at <= until]
             ladder = structs.replace(ladder, waiting=ladder.waiting[len(channels) :])
         else:
             channels, ladder = list(ladder.reserve), structs.replace(ladder, reserve=())
@@ -204,21 +206,25 @@ class _LadderSender:
         return ladder
 
     def _find_page_to(self, channel: str, recipient: Recipient) -> OutgoingMessage | None:
-        pages = (each for each in self._outgoing if each.is_page and each.context.contact == recipient.contact)
+        pages = (
+            message for message in self._outgoing if message.is_page and message.context.contact == recipient.contact
+        )
         return next((page for page in pages if page.destination == channel), None)
 
     def _withdraw_if_needless(self, name: str, ladder: Ladder) -> None:
         """Stop retrying a channel once the page has arrived on another, and the person is no longer being paged."""
         runs = (run for notice in self._situation.notices if not notice.has_ended for run in notice.runs)
         if ladder.is_delivered and not any(name in run.audience for run in runs):
-            pending = (each for each in ladder.sent if each.result is DeliveryResult.PENDING)
-            own = (each for each in pending if each.notification_id == notification_id(ladder.page_id, each.channel))
-            self._situation.withdrawn.update(each.notification_id for each in own)
+            pending = (rung for rung in ladder.sent if rung.result is DeliveryResult.PENDING)
+            own = (rung for rung in pending if rung.notification_id == notification_id(ladder.page_id, rung.channel))
+            self._situation.withdrawn.update(rung.notification_id for rung in own)
 
     # Updates
 
     def _send_update(self, notice: Notice, update: OutgoingMessage) -> None:
-        used = (name for each in self._situation.recipients_named(update.destination) for name in each.channels)
+        used = (
+            name for recipient in self._situation.recipients_named(update.destination) for name in recipient.channels
+        )
         for channel in dict.fromkeys(used) or self._first_contact_channels(notice, update):
             self._send(notice, update, channel)
 
@@ -244,7 +250,7 @@ def _next_time(ladder: Ladder) -> float:
     if not ladder.sent:
         return inf
     if ladder.waiting:
-        last = (each for each in ladder.sent if each.at == ladder.sent[-1].at)
+        last = (rung for rung in ladder.sent if rung.at == ladder.sent[-1].at)
         return min(ladder.waiting[0].at, *map(_failure_time, last))
     return max(map(_failure_time, ladder.sent)) if ladder.reserve else inf
 

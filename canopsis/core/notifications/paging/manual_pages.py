@@ -74,7 +74,7 @@ def advance_requests(
     of_rules: Sequence[Escalator], rules: Mapping[str, ActiveRule], situation: Situation
 ) -> list[Escalator]:
     """Apply the new requests to page or escalate, and return an escalator for each page by hand that goes on."""
-    notice = next((each for each in situation.notices if each.rule == BY_HAND), None)
+    notice = next((notice for notice in situation.notices if notice.rule == BY_HAND), None)
     if notice is None:
         return []
 
@@ -190,7 +190,7 @@ def _take_new_requests(
 def notify_assignees(situation: Situation) -> None:
     """Notify whoever the alarm was just assigned to, unless they did it themselves or a rule has notified them."""
     directory = situation.directory
-    for notice in (each for each in situation.notices if each.rule == BY_HAND):
+    for notice in (notice for notice in situation.notices if notice.rule == BY_HAND):
         for event_id, request in _take_new_requests(notice, situation, kinds=("assign",)):
             audience = directory.audience(_addresses_of(request.to[0], directory), (), situation.now)
             notice.record(situation.now, *audience.missing)

@@ -65,7 +65,7 @@ class Progress(NamedTuple):
 
     @staticmethod
     def furthest(candidates: Iterable[Progress | None]) -> Progress | None:
-        return max(filter(None, candidates), key=lambda each: (each.step, -each.step_at), default=None)
+        return max(filter(None, candidates), key=lambda progress: (progress.step, -progress.step_at), default=None)
 
 
 class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
@@ -251,7 +251,7 @@ class Ladder(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def is_delivered(self) -> bool:
-        return any(each.result is DeliveryResult.DELIVERED for each in self.sent)
+        return any(rung.result is DeliveryResult.DELIVERED for rung in self.sent)
 
 
 class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):

@@ -58,8 +58,8 @@ def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, now
 def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
     """Copy the root cause's escalation step to a grouped alarm, which resumes from that step if it is ungrouped."""
     owners = () if notice.problem is None else situation.filter_owners(notice.problem.owners, rule.act)
-    for of_cause in (each for each in situation.cause_notices if each.id == notice.under):
-        for run in (each for each in of_cause.runs if each.owners in (owners, None)):
+    for of_cause in (other for other in situation.cause_notices if other.id == notice.under):
+        for run in (run for run in of_cause.runs if run.owners in (owners, None)):
             notice.progress = Progress.furthest([notice.progress, run.progress])
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)

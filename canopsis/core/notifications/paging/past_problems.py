@@ -96,7 +96,7 @@ def _begin(notice: Notice, past: PastProblem, situation: Situation) -> None:
 def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
     """Try to cover a cleared alarm by the message about its root cause, to avoid a flood. Return whether it is."""
     cause = situation.cause
-    of_cause = next((each for each in situation.cause_notices if each.rule == notice.rule), None)
+    of_cause = next((other for other in situation.cause_notices if other.rule == notice.rule), None)
     if cause is None or of_cause is None:
         return False
     # The report must also go to the follower's own team.
@@ -140,7 +140,8 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
     for addresses in (*(step.to for step in rule.steps), situation.directory.fallback):
         audience = situation.directory.audience(addresses, owners, situation.now)
         pages = {
-            name: send_report(notice, each, notice.past, situation) for name, each in audience.destinations.items()
+            name: send_report(notice, destination, notice.past, situation)
+            for name, destination in audience.destinations.items()
         }
         counting = [pages[name] for name in audience.counting]
         if any(page.result is DeliveryResult.DELIVERED for page in counting):
@@ -168,7 +169,11 @@ def cancel_report(notice: Notice) -> list[str]:
 
 def send_report(notice: Notice, destination: Destination, past: PastProblem, situation: Situation) -> Page:
     """Return the report of a past problem to a destination. Queue it, unless one of the alarm's rules already has."""
-    reports = (each.page for each in situation.recipients_named(destination.name) if each.page and each.page.is_past)
+    reports = (
+        recipient.page
+        for recipient in situation.recipients_named(destination.name)
+        if recipient.page and recipient.page.is_past
+    )
     page = next((report for report in reports if report.at >= (notice.break_at or 0.0)), None)
     if page is None:
         happened = (OPENED,) if situation.alarm.open else (OPENED, RESOLVED)

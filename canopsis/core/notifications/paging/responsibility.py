@@ -117,7 +117,7 @@ class Escalations:
             needs_announcement = bool(team.acknowledged) and not self._is_known_to(owners)
             if not needs_announcement:
                 self._situation.taken_over.update(problem.alarm_id for problem in team.acknowledged)
-            run = next((each for each in notice.runs if each.owners == owners), None)
+            run = next((run for run in notice.runs if run.owners == owners), None)
 
             if not escalates and not needs_announcement:
                 if run is not None:
@@ -135,7 +135,7 @@ class Escalations:
                 run.follower_muted_at = team.follower_muted_at
             problems = team.active + team.acknowledged if needs_announcement else team.active
             escalator = Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation)
-            interrupted = (each.progress for each in self._evaluation.interrupted if each.owners == owners)
+            interrupted = (earlier.progress for earlier in self._evaluation.interrupted if earlier.owners == owners)
             run.catch_up([*self._evaluation.earlier_progress(team.active), *interrupted])
             escalators.append(escalator)
         return escalators
@@ -231,7 +231,7 @@ class Escalations:
         heirs = [owners for owners in teams if owners not in taken]
         if orphan.owners is not None:
             own_id = self._alarm.id
-            heirs = [owners for owners in heirs if any(each.alarm_id == own_id for each in teams[owners].active)]
+            heirs = [owners for owners in heirs if any(problem.alarm_id == own_id for problem in teams[owners].active)]
         if heirs:
             notice.runs = [run for run in notice.runs if run is not orphan]
             notice.runs += [structs.replace(orphan, owners=owners) for owners in heirs]

@@ -16,7 +16,7 @@ _ENDING_STEPS = {"acknowledged": "ackremove", "snoozed": "unsnooze", "cancelled"
 def explain_resumption(notice: Notice, alarm: Alarm) -> MessageContext:
     """Return why paging had stopped, such as a snooze, and why it resumes, to explain that in the next page."""
     reasons = (entry.verdict.reason for entry in reversed(notice.log))
-    reason = next((each for each in reasons if each in _INTERRUPTIONS), "")
+    reason = next((reason for reason in reasons if reason in _INTERRUPTIONS), "")
     ending = next((step for step in reversed(alarm.steps) if step.type == _ENDING_STEPS.get(reason)), None)
     # A delay rule holds an alarm back only when it has just begun to fail.
     if reason == "pending" or (ending is not None and ending.message == CAME_BACK):

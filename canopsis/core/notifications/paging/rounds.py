@@ -208,7 +208,7 @@ class _Round:
             alarm_id = queue.popleft()
             queued.remove(alarm_id)
             # A cause that could not be read keeps its notices, in case it is repaired.
-            causes = {each for each in self._advance_alarm(alarm_id) if each in self._result.alarms}
+            causes = {cause_id for cause_id in self._advance_alarm(alarm_id) if cause_id in self._result.alarms}
             # While groups are being rearranged, two alarms can briefly be each other's cause.
             if alarm_id not in visited:
                 visited.add(alarm_id)
@@ -272,7 +272,9 @@ class _Round:
             alarms = list(self._records.alarms(wanted))
             self._result.alarms |= {alarm.id: alarm for alarm in alarms}
             causes = {alarm.cause.alarm_id for alarm in alarms if alarm.cause is not None}
-            former = {each.under for alarm_id in wanted for each in self._notices[alarm_id].values() if each.under}
+            former = {
+                notice.under for alarm_id in wanted for notice in self._notices[alarm_id].values() if notice.under
+            }
             causes |= {name for alarm_id in wanted for name in _last_cause_ids(self._notices[alarm_id].values())}
             wanted = (causes | {alarm_id_of(name) for name in former}) - loaded
             if unread := wanted - self._notices.keys():
@@ -327,12 +329,12 @@ class _Round:
         opening = next((change for change in self._changes.get(alarm_id, ()) if change.opened_on), None)
         if opening is None:
             return
-        earlier_alarms = [each for each in self._resolved.get(opening.opened_on, ()) if each.id != alarm_id]
+        earlier_alarms = [alarm for alarm in self._resolved.get(opening.opened_on, ()) if alarm.id != alarm_id]
         # The changes of a later alarm have not been processed yet.
         earlier_alarms = [
             alarm for alarm in earlier_alarms if alarm.id not in self._changes and alarm.created <= opening.at
         ]
-        previous = max(earlier_alarms, key=lambda each: each.created, default=None)
+        previous = max(earlier_alarms, key=lambda alarm: alarm.created, default=None)
         for earlier in () if previous is None else self._notices[previous.id].values():
             rule = self._rules.get(earlier.rule)
             if rule is not None and rule.act.mode is Mode.PAGING and opening.at < ends_at(earlier):
@@ -371,7 +373,7 @@ class _Round:
         cause_notice_ids = former | {notice.under for notice in notices if notice.under}
         if alarm is not None and alarm.cause is not None:
             # The alarm may have left the report of its past problem to its cause.
-            cause_notice_ids |= {each.id for each in self._notices[alarm.cause.alarm_id].values() if each.past}
+            cause_notice_ids |= {notice.id for notice in self._notices[alarm.cause.alarm_id].values() if notice.past}
         self._result.cause_notice_ids |= cause_notice_ids
         return {alarm_id_of(name) for name in cause_notice_ids} | self._flapping_causes(alarm)
 
@@ -392,15 +394,17 @@ class _Round:
             cause = None
         cause_ids = [*([] if cause is None else [cause.id]), *sorted(former_cause_ids)]
         last_cause_ids = _last_cause_ids(notices).difference(cause_ids)
-        later_openings = (each.at for each in self._openings.get(alarm.entity_id, ()) if each.alarm_id in self._changes)
+        later_openings = (
+            change.at for change in self._openings.get(alarm.entity_id, ()) if change.alarm_id in self._changes
+        )
         return Situation(
             alarm=alarm,
             alert=snapshot_alert(alarm),
             changes=self._changes.pop(alarm.id, ()),
             cause=cause,
             former_causes=[self._result.alarms[name] for name in former_cause_ids if name in self._result.alarms],
-            cause_notices=[each for name in dict.fromkeys(cause_ids) for each in self._notices[name].values()],
-            last_cause_notices=[each for name in last_cause_ids for each in self._notices[name].values()],
+            cause_notices=[notice for name in dict.fromkeys(cause_ids) for notice in self._notices[name].values()],
+            last_cause_notices=[notice for name in last_cause_ids for notice in self._notices[name].values()],
             is_independent=is_independent,
             next_alarm_at=None if alarm.open else min(later_openings, default=None),
             notices=notices,

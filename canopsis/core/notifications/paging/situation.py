@@ -108,7 +108,7 @@ class Situation:
     ) -> OutgoingMessage:
         """Queue a message, and record its destination as a recipient of this rule for this alarm."""
         notice.count += 1
-        incident = max((each.incident for each in self.recipients_named(destination.name)), default="")
+        incident = max((other.incident for other in self.recipients_named(destination.name)), default="")
         message = OutgoingMessage(
             id=notification_id(notice.id, str(notice.count), destination.name),
             notice_id=notice.id,
@@ -134,8 +134,8 @@ class Situation:
             recipient.unconfirmed = (*recipient.unconfirmed, message.id)[-MAX_UNCONFIRMED:]
         if RESOLVED in happened:
             # Another rule may still wait for the problem to return. It must then page again.
-            for each in self.recipients_named(destination.name):
-                each.is_current = False
+            for other in self.recipients_named(destination.name):
+                other.is_current = False
         return message
 
     def log_message(self, notice: Notice, message: OutgoingMessage) -> None:

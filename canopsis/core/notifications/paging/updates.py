@@ -54,7 +54,7 @@ class Updater:
     def send_resolution(self) -> None:
         """Send "resolved" to the recipients. Those who never got the page get a summary of the problem instead."""
         notice, situation = self._notice, self._situation
-        unaware = {each.name: each for each in notice.recipients if self._is_unaware(each.name)}
+        unaware = {recipient.name: recipient for recipient in notice.recipients if self._is_unaware(recipient.name)}
         for recipient in unaware.values():
             past_problems.withdraw_pages(recipient, situation)
 
@@ -98,9 +98,9 @@ class Updater:
         audience = situation.directory.audience(rule.rule.to, owners, situation.now)
         # A message would open an incident in a pager.
         on_call = {
-            name: each
-            for name, each in audience.destinations.items()
-            if each.via_rota and name not in situation.directory.tracking
+            name: destination
+            for name, destination in audience.destinations.items()
+            if destination.via_rota and name not in situation.directory.tracking
         }
         just_notified = {message.destination for message in situation.messages}
         if notice.on_call is not None and rule.is_active(situation.now):
@@ -186,7 +186,7 @@ class Updater:
 
     def _uses_any(self, name: str, receivers: Collection[str]) -> bool:
         """Whether a destination is one of these receivers, or is a person who was notified through one."""
-        channels = (channel for each in self._situation.recipients_named(name) for channel in each.channels)
+        channels = (channel for recipient in self._situation.recipients_named(name) for channel in recipient.channels)
         return name in receivers or any(channel in receivers for channel in channels)
 
     def _forward(self, change: AlarmChange, rule: ActiveRule) -> None:

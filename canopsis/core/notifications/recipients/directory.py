@@ -150,11 +150,11 @@ class Directory:
             rotas={name: attendance.apply(stored) for name, stored in by_kind[rota.KIND.name].items()},
             teams=by_kind.get(team.KIND.name, {}),
             fallback=() if settings is None else settings.fallback,
-            tracking={name for name, each in receivers.items() if each.notifier in tracking_notifiers},
-            repeating={name for name, each in receivers.items() if each.notifier in repeating_notifiers},
+            tracking={name for name, receiver in receivers.items() if receiver.notifier in tracking_notifiers},
+            repeating={name for name, receiver in receivers.items() if receiver.notifier in repeating_notifiers},
             inactive=inactive,
-            phone_receivers={name for name, each in receivers.items() if each.needs_phone},
-            voice_receivers={name for name, each in receivers.items() if each.notifier == "twilio_voice"},
+            phone_receivers={name for name, receiver in receivers.items() if receiver.needs_phone},
+            voice_receivers={name for name, receiver in receivers.items() if receiver.notifier == "twilio_voice"},
             pagers={name for name, target in receivers.items() if target.is_pager},
             logs={name for name, target in receivers.items() if target.notifier == "log"},
         )
@@ -228,7 +228,7 @@ class Directory:
                 if person.channels and self.uses_ladders:
                     _add_destination(audience, text, person, via_rota=via_rota)
                 else:
-                    queue.extend((each, person, via_rota) for each in person.to)
+                    queue.extend((address, person, via_rota) for address in person.to)
             elif address.kind == "rota" and address.name in self.rotas:
                 shift = self._shift(address.name, now)
                 audience.valid_until = min(audience.valid_until, shift.stop)

@@ -66,8 +66,8 @@ def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision
 def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[AppliedRule]:
     """Return the maintenance windows and the delay, flapping and silence rules that affect or affected an alarm."""
     found: dict[tuple[str, str], AppliedRule] = {}
-    for each in (*_current_rules(alarm), *_past_and_matching_rules(alarm, rules, now)):
-        found.setdefault((each.kind, each.rule), each)
+    for applied in (*_current_rules(alarm), *_past_and_matching_rules(alarm, rules, now)):
+        found.setdefault((applied.kind, applied.rule), applied)
     return [*found.values()]
 
 
@@ -86,10 +86,10 @@ def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> It
             yield AppliedRule(maintenance_window.KIND.name, step.message.partition(": ")[0], "ended")
     # An alarm does not record which rule delays it. It is the first matching rule that has a problem delay.
     until = alarm.pending_until
-    for each in rules.delays.matching_any(subjects_of(structs.asdict(alarm)), now):
-        delayed_until, until = (None, until) if each.act.problem is None else (until, None)
+    for loaded in rules.delays.matching_any(subjects_of(structs.asdict(alarm)), now):
+        delayed_until, until = (None, until) if loaded.act.problem is None else (until, None)
         yield AppliedRule(
-            delay_rule.KIND.name, each.rule.id, "matches" if delayed_until is None else "marks", delayed_until
+            delay_rule.KIND.name, loaded.rule.id, "matches" if delayed_until is None else "marks", delayed_until
         )
     if (first := next(rules.flapping.matching(alarm, now), None)) is not None:
         yield AppliedRule(flapping_rule.KIND.name, first.rule.id, "matches")

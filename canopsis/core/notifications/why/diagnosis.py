@@ -72,7 +72,9 @@ def diagnose(
     if not diagnoses:
         return next((Diagnosis("feed", rule.rule.id) for rule in matching if rule.rule.is_feed), Diagnosis("no_rule"))
 
-    most_urgent = min(diagnoses, key=lambda each: (each.deadline or inf, each.until or inf, each.rule))
+    most_urgent = min(
+        diagnoses, key=lambda diagnosis: (diagnosis.deadline or inf, diagnosis.until or inf, diagnosis.rule)
+    )
     page_may_have_expired = missed.critical_since - LOOK_BACK < messages_kept_since
     if page_may_have_expired and not most_urgent.only_listed:
         return Diagnosis("expired", most_urgent.rule)

@@ -86,7 +86,7 @@ def problem_started_at(alarm: Alarm) -> float:
 def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[RuleDryRun]:
     """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
     with_recipients = {rule.rule.id: rule for rule in rules if rule.rule.to}
-    alarms = [each for each in (inputs.alarm, inputs.cause) if each is not None]
+    alarms = [alarm for alarm in (inputs.alarm, inputs.cause) if alarm is not None]
     scenario = Scenario(with_recipients, inputs.directory, alarms)
     predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
     alert = snapshot_alert(inputs.alarm)
@@ -137,8 +137,8 @@ def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> li
         ]
     for event_id, alone in (("action", True), ("own", False)):
         selected = [rule.rule for rule in forwarding_rules if _forwards_single_actions(rule) == alone]
-        words = tuple(dict.fromkeys(word for each in selected for word in each.on))
-        names = tuple(each.id for each in selected)
+        words = tuple(dict.fromkeys(word for rule in selected for word in rule.on))
+        names = tuple(rule.id for rule in selected)
         changes.append(AlarmChange(alarm.id, event_id, words, names, (), state, inputs.now, alone))
     return changes
 
@@ -164,7 +164,7 @@ class _DryRun:
             return self._run_write_back()
         results = [*self._hold_stages(), self._recipient_stage(), self._grouping_stage()]
         plan = self._plan({result.stage for result in results if not result.passed})
-        sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
+        sent_now = [finding for finding in plan if finding.stage == "outbox" and finding.t == now]
         results.append(StageResult("outbox", bool(sent_now), sent_now))
         found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
         if self.ready.is_active(now):
@@ -220,9 +220,11 @@ class _DryRun:
         cause = self.inputs.alarm.cause if self.ready.rule.to and not _forwards_single_actions(self.ready) else None
         if cause is not None:
             return self._stage_result("folding", Verdict("folded", cause.name))
-        at_once = [each for each in self.predicted if each.t == self.inputs.now]
-        duplicates = [each for each in at_once if each.reason == "twice"]
-        return StageResult("folding", not duplicates or any(each.reason == "told" for each in at_once), duplicates)
+        at_once = [finding for finding in self.predicted if finding.t == self.inputs.now]
+        duplicates = [finding for finding in at_once if finding.reason == "twice"]
+        return StageResult(
+            "folding", not duplicates or any(finding.reason == "told" for finding in at_once), duplicates
+        )
 
     def _plan(self, failed_stages: Collection[Stage]) -> list[Finding]:
         rule = self.ready.rule
@@ -231,13 +233,13 @@ class _DryRun:
         # Muted actions never reach the dispatcher.
         if _is_forwarding(self.ready) and ("maintenance" in failed_stages or "lasts" in failed_stages):
             return []
-        return [each for each in self.predicted if each.through or each.stage in ("who", "outbox")]
+        return [finding for finding in self.predicted if finding.through or finding.stage in ("who", "outbox")]
 
     def _first_alert(self, plan: Sequence[Finding]) -> Mapping[str, Any]:
         rule, inputs = self.ready.rule, self.inputs
         if not rule.to or _is_forwarding(self.ready):
             return {**self.alert, "steps": [{"type": word} for word in rule.on]}
-        people = next((each.people for each in plan if each.happened), ())
+        people = next((finding.people for finding in plan if finding.happened), ())
         context = MessageContext(occasion="problem", alerts=() if self.chosen is None else (self.chosen.id,))
         first = OutgoingMessage(id="", notice_id="", destination="", happened=(OPENED,), people=people, context=context)
         return first.alert(inputs.cause or inputs.alarm, inputs.now)

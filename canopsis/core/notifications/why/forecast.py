@@ -120,7 +120,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
             rules=rules,
             directory=scenario.directory,
             changes=changes,
-            woken=[each.id for each in scenario.alarms],
+            woken=[alarm.id for alarm in scenario.alarms],
             now=records.now,
         )
         records.stored |= result.notices
@@ -128,7 +128,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
         for notice in concerned:
             new_findings = _new_findings(notice, logged_before.get(notice.id, 0), alarm, result)
             findings += new_findings
-            if any(REPEATED in each.happened for each in new_findings):
+            if any(REPEATED in finding.happened for finding in new_findings):
                 rules[notice.rule] = replace(rules[notice.rule], act=replace(rules[notice.rule].act, repeat=None))
         # The log has a size limit, so keep only its last entry. That is enough to detect a repeated verdict.
         for notice in records.stored.values():
@@ -139,7 +139,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
             break
         # No timer on the way may be skipped, or its message would be predicted for a later time.
         timers = [notice.wake_at for notice in records.stored.values()]
-        timers += [end for each in scenario.alarms for end in _mute_ends(each).values()]
+        timers += [end for alarm in scenario.alarms for end in _mute_ends(alarm).values()]
         times += [time for time in timers if time is not None and time > records.now]
         records.now, changes = min(times), ()
     return findings

@@ -231,7 +231,9 @@ class ProblemReader:
         if (muted := _find_own_mute(alarm)) is not None:
             return muted
         states = []
-        for notice in sorted((each for each in self.notices if each.alarm_id == alarm.id), key=lambda each: each.rule):
+        for notice in sorted(
+            (notice for notice in self.notices if notice.alarm_id == alarm.id), key=lambda notice: notice.rule
+        ):
             if of_teams := self._derive_team_states(alarm, notice):
                 worst = max(of_teams, key=lambda state: _PRECEDENCE.index(state.state))
                 worst = _with_all_reached(worst, of_teams) if worst.state == "paged" else worst

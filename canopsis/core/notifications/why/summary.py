@@ -44,9 +44,9 @@ class NotificationSummary:
 
     def matching(self) -> list[str]:
         """Return the ids of the notification rules that match the alarm now, or acted on it earlier."""
-        decided = (each.rule for _, each in self._decisions())
+        decided = (decision.rule for _, decision in self._decisions())
         # A write-back rule notifies nobody, and must not hide that no other rule matches.
-        writing_back = {name for name, each in self.rules.items() if each.rule.writes_back}
+        writing_back = {name for name, loaded in self.rules.items() if loaded.rule.writes_back}
         return sorted(
             {*self.rules, *self.notices, *decided, *(message.rule for message in self.messages)} - writing_back
         )
@@ -63,8 +63,8 @@ class NotificationSummary:
 
     def next(self) -> list[Finding]:
         """Return the predicted notifications, including those that will find no recipient."""
-        upcoming = (each for each in self.foreseen if each.t > self.now or each.reason == "told")
-        return [each for each in upcoming if each.stage in ("who", "outbox")]
+        upcoming = (finding for finding in self.foreseen if finding.t > self.now or finding.reason == "told")
+        return [finding for finding in upcoming if finding.stage in ("who", "outbox")]
 
     def held(self) -> list[Finding]:
         """Return, for each rule, why it skipped a recipient, notified nobody or stopped notifying."""
@@ -80,18 +80,18 @@ class NotificationSummary:
 
     def _explain_from_notice(self, notice: Notice) -> list[Finding]:
         log = log_of(notice)
-        present = [each for each in self.foreseen if each.rule == notice.rule and each.t == self.now]
+        present = [finding for finding in self.foreseen if finding.rule == notice.rule and finding.t == self.now]
         found = [*(entry for entry in log if entry.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
         has_notified = notice.recipients or any(message.rule == notice.rule for message in self.messages)
         # If people were notified, the end of the problem needs no explanation.
         hidden = (*_SHOWN_AS_MESSAGES, "ok") if has_notified else _SHOWN_AS_MESSAGES
-        found = [each for each in found if each.reason not in hidden]
-        return [*{(each.reason, each.detail, each.through): each for each in found}.values()]
+        found = [finding for finding in found if finding.reason not in hidden]
+        return [*{(finding.reason, finding.detail, finding.through): finding for finding in found}.values()]
 
     def _explain_from_events(self, rule: str) -> list[Finding]:
         """Return why a notification rule sent nothing, from the decisions that were logged with the alarm's events."""
         sent = max((message.created for message in self.messages if message.rule == rule), default=None)
-        t, last = next(((t, each) for t, each in self._decisions()[::-1] if each.rule == rule), (0.0, None))
+        t, last = next(((t, decision) for t, decision in self._decisions()[::-1] if decision.rule == rule), (0.0, None))
         present = self._current_hold(rule)
         if last is None:
             return [] if sent is not None else [present or self._silence_finding(rule, "idle")]
@@ -114,7 +114,9 @@ class NotificationSummary:
         return Finding(rule, self.now, reason, NO_DECISION_REASONS[reason])
 
     def _decisions(self) -> list[tuple[float, Decision]]:
-        return [(event.t, each) for event in self.events for each in event.trail or () if each.engine == ENGINE]
+        return [
+            (event.t, decision) for event in self.events for decision in event.trail or () if decision.engine == ENGINE
+        ]
 
 
 def label_cause_messages(messages: Iterable[Delivery], alarm: Alarm) -> list[Delivery]:

@@ -62,7 +62,7 @@ class S3:
 
     def names(self) -> list[str]:
         with self._errors("list"):
-            return [each["path"] for each in self._store.list_with_delimiter()["objects"]]
+            return [entry["path"] for entry in self._store.list_with_delimiter()["objects"]]
 
     def put(self, name: str, file: IO[bytes]) -> str:
         """Upload ``file`` directly under its final name, because S3 uploads are atomic and S3 cannot rename."""
