@@ -23,8 +23,8 @@ class LoginSettings(msgspec.Struct, frozen=True, kw_only=True):
     def roles_of(self, groups: Iterable[str]) -> list[str]:
         """Return the roles for a user who is a member of ``groups``. A user without roles cannot log in."""
         user_groups = {group.casefold() for group in groups}
-        found = dict.fromkeys(role for group, role in self.roles if group.casefold() in user_groups)
-        return list(found) or ([self.default_role] if self.default_role else [])
+        matched = dict.fromkeys(role for group, role in self.roles if group.casefold() in user_groups)
+        return list(matched) or ([self.default_role] if self.default_role else [])
 
 
 class ServerSettings(LoginSettings, frozen=True, kw_only=True):

@@ -37,10 +37,10 @@ class LoadedExtensions(Generic[T]):
 
 def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
     """Import every public module under a package, and yield its ``attribute`` if that is an instance of ``kind``."""
-    for found in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
-        if found.name.rpartition(".")[2].startswith("_"):
+    for modules in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
+        if modules.name.rpartition(".")[2].startswith("_"):
             continue
-        extension = getattr(importlib.import_module(found.name), attribute, None)
+        extension = getattr(importlib.import_module(modules.name), attribute, None)
         if isinstance(extension, kind):
             yield extension
 
@@ -51,23 +51,23 @@ def load_entry_points(group: str, kind: type[T], taken: dict[str, T], name: str)
     ``name`` is the attribute in which an extension holds its own name; the entry point must have the same name. A
     package that fails to load does not affect the others.
     """
-    found: LoadedExtensions[T] = LoadedExtensions(dict(taken))
+    loaded: LoadedExtensions[T] = LoadedExtensions(dict(taken))
     for point in sorted(entry_points(group=group), key=lambda point: (point.name, point.value)):
         where = f"{point.value} of the package {point.dist.name if point.dist else '?'}"
-        if point.name in found.things:
+        if point.name in loaded.things:
             of_ours = ": it comes with Canopsis" if point.name in taken else ""
-            found.broken[f"{point.name} ({where})"] = f"the name is already taken{of_ours}"
+            loaded.broken[f"{point.name} ({where})"] = f"the name is already taken{of_ours}"
             continue
         try:
             extension = point.load()
         except _FAILURES as error:
-            found.broken[point.name] = f"{where}: {reason_of(error)}"
+            loaded.broken[point.name] = f"{where}: {reason_of(error)}"
             continue
         if not isinstance(extension, kind):
-            found.broken[point.name] = f"{where} is a {type(extension).__name__}, not a {kind.__name__}"
+            loaded.broken[point.name] = f"{where} is a {type(extension).__name__}, not a {kind.__name__}"
         elif getattr(extension, name) != point.name:
             own = getattr(extension, name)
-            found.broken[point.name] = f"{where} is called {own}: its entry point needs that name, not {point.name}"
+            loaded.broken[point.name] = f"{where} is called {own}: its entry point needs that name, not {point.name}"
         else:
-            found.things[point.name] = extension
-    return found
+            loaded.things[point.name] = extension
+    return loaded

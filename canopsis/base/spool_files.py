@@ -20,8 +20,8 @@ from canopsis.base.atomic_files import sync_folder
 def list_files(folder: Path, label_pattern: str) -> list[Path]:
     """Return the spool files whose label matches a regular expression, the oldest first. Raises OSError."""
     name = re.compile(rf"[0-9]{{20}}-{label_pattern}\.json")
-    found = folder.iterdir() if folder.exists() else ()
-    return sorted(path for path in found if name.fullmatch(path.name))
+    paths = folder.iterdir() if folder.exists() else ()
+    return sorted(path for path in paths if name.fullmatch(path.name))
 
 
 def next_path(folder: Path, label: str, newest: Path | None) -> Path:

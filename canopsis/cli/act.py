@@ -139,13 +139,13 @@ def _value(name: str, text: str, schema: Mapping[str, Any]) -> object:
 
 
 def _selection(args: argparse.Namespace) -> dict[str, Any]:
-    found = {name: value for name, value in (filters(args) | {"q": args.query}).items() if value is not None}
-    if args.ids and found:
+    selection = {name: value for name, value in (filters(args) | {"q": args.query}).items() if value is not None}
+    if args.ids and selection:
         raise InputError.conflict("ID", args.ids[0], "either alarm ids or filter options, not both", "filter options")
-    if not args.ids and not found:
+    if not args.ids and not selection:
         options = ", --".join(FILTERS).replace("_", "-")
         raise InputError.missing("ID", "nothing", f"ids of alarms, or one of --in-{options}, --query")
-    return {"alarm_ids": args.ids} if args.ids else {"filter": found}
+    return {"alarm_ids": args.ids} if args.ids else {"filter": selection}
 
 
 def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> None:

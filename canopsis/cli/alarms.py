@@ -106,15 +106,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     query = _query(args) | {"cause": args.cause and id_of(api, args.cause)}
     if args.watch:
         return _watch(api, query, args)
-    found = _listing(api, query)
+    listing = _listing(api, query)
     if args.steps:
-        return _show_steps(api, found["data"], args)
+        return _show_steps(api, listing["data"], args)
     if args.json:
-        show_json(found["data"])
+        show_json(listing["data"])
     elif args.alerts:
-        print_line("\n\n".join(_render_alerts(api, alarm) for alarm in found["data"]) or NONE)
+        print_line("\n\n".join(_render_alerts(api, alarm) for alarm in listing["data"]) or NONE)
     else:
-        print_line(_render_list(found, args, DisplayNames(api)) + _fold_hint(api, query, found))
+        print_line(_render_list(listing, args, DisplayNames(api)) + _fold_hint(api, query, listing))
     return DONE
 
 
@@ -212,11 +212,11 @@ FILTERS = (
 
 def filters(args: argparse.Namespace) -> dict[str, str | None]:
     """Return the alarm filter options as API query parameters, with None for unset ones. Raises InputError."""
-    found = {name: getattr(args, name) for name in FILTERS if name != "state"}
-    found["state"] = states(args.of_state) if args.of_state else None
+    chosen = {name: getattr(args, name) for name in FILTERS if name != "state"}
+    chosen["state"] = states(args.of_state) if args.of_state else None
     # --literal selects nothing by itself, so it must not count as the filter that a bulk action needs.
-    has_filter = any(found.values()) or getattr(args, "words", None) or getattr(args, "query", None)
-    return found | {"literal": args.literal if has_filter else None}
+    has_filter = any(chosen.values()) or getattr(args, "words", None) or getattr(args, "query", None)
+    return chosen | {"literal": args.literal if has_filter else None}
 
 
 def _query(args: argparse.Namespace) -> dict[str, object]:
@@ -268,8 +268,8 @@ def states(text: str) -> str:
 def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
     response = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
     response.require_success("cannot list alarms")
-    found: Mapping[str, Any] = response.json()
-    return found
+    listing: Mapping[str, Any] = response.json()
+    return listing
 
 
 def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> int:
@@ -318,13 +318,13 @@ def _watch(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> i
 
 def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace, *, names: DisplayNames) -> None:
     try:
-        found = _listing(api, query)
-        text = "" if args.json else _render_list(found, args, names) + _fold_hint(api, query, found)
+        listing = _listing(api, query)
+        text = "" if args.json else _render_list(listing, args, names) + _fold_hint(api, query, listing)
     except SiteError as error:
         # Keep watching while the API restarts.
-        found, text = {"error": str(error)}, f"{error}\ntrying again"
+        listing, text = {"error": str(error)}, f"{error}\ntrying again"
     if args.json:
-        show_json(found, lines=True)
+        show_json(listing, lines=True)
     else:
         clear_screen()
         print_line(text)
@@ -391,11 +391,11 @@ def _with_worst_state(alarm: Mapping[str, Any]) -> Mapping[str, Any]:
 
 def _group(alarm: Mapping[str, Any]) -> str:
     """Return the ``group`` column: an alarm's root cause, or the number of alarms grouped under it, and why."""
-    found = alarm.get("followers") or alarm.get("cause")
-    if not found:
+    group = alarm.get("followers") or alarm.get("cause")
+    if not group:
         return ""
-    place = f"{found['alarms']} behind it" if "alarms" in found else f"behind {found['name']}"
-    return f"{place}: {describe_link(found['by'], found['detail'])}"
+    place = f"{group['alarms']} behind it" if "alarms" in group else f"behind {group['name']}"
+    return f"{place}: {describe_link(group['by'], group['detail'])}"
 
 
 def _cut_lines(text: str, width: int) -> str:

@@ -65,11 +65,11 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> None:
-    found = list(itertools.islice(entries, args.limit))
+    listed = list(itertools.islice(entries, args.limit))
     if args.json:
-        show_json(found)
+        show_json(listed)
     else:
-        text = table(HEADER, map(_row, found)) if found else "no entries"
+        text = table(HEADER, map(_row, listed)) if listed else "no entries"
         print_line("\n".join(truncate(line, _WIDTH) for line in text.splitlines()))
 
 

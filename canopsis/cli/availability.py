@@ -36,14 +36,16 @@ def main(argv: Sequence[str] | None = None) -> int:
         "down": args.down and states(args.down),
     }
     ids = [id_of(host, service or None) for host, _, service in (name.partition("/") for name in args.names)]
-    found = [api.data("GET", f"{PREFIX}/availability", query=query | {"entity_id": entity_id})[0] for entity_id in ids]
+    results = [
+        api.data("GET", f"{PREFIX}/availability", query=query | {"entity_id": entity_id})[0] for entity_id in ids
+    ]
     if args.json:
-        show_json(found)
+        show_json(results)
     else:
         print_line(
-            table(_HEADER, [(name, *_cells(result, zone)) for name, result in zip(args.names, found, strict=True)])
+            table(_HEADER, [(name, *_cells(result, zone)) for name, result in zip(args.names, results, strict=True)])
         )
-    if not all(result["exact"] for result in found):
+    if not all(result["exact"] for result in results):
         print_progress("warning: there is too much history, so a shorter time is measured; ask for the rest separately")
     return DONE
 

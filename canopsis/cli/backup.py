@@ -111,21 +111,21 @@ def _take(args: argparse.Namespace) -> None:
 
 def _list(args: argparse.Namespace) -> None:
     if args.archive:
-        found = storage.list_archives(args.archive, _access_from_options(args))
+        archives = storage.list_archives(args.archive, _access_from_options(args))
     else:
         prefix = own_prefix()
-        found = storage.list_archives(
+        archives = storage.list_archives(
             take.configured_address(prefix), take.configured_access(prefix, b"", args.credentials_file)
         )
     if args.json:
-        show_json(found)
+        show_json(archives)
     else:
-        print_line("\n".join(found) or "no archive")
+        print_line("\n".join(archives) or "no archive")
 
 
 def _verify(args: argparse.Namespace) -> None:
-    with storage.opened(args.archive, _access_from_options(args)) as found:
-        manifest = found.manifest
+    with storage.opened(args.archive, _access_from_options(args)) as opened:
+        manifest = opened.manifest
     if args.json:
         show_json(_as_dict(args.archive, manifest))
     else:
@@ -134,8 +134,8 @@ def _verify(args: argparse.Namespace) -> None:
 
 
 def _unpack(args: argparse.Namespace) -> None:
-    with storage.opened(args.archive, _access_from_options(args)) as found:
-        unpacked = found.files()
+    with storage.opened(args.archive, _access_from_options(args)) as opened:
+        unpacked = opened.files()
     site_files.unpack(unpacked, Path(args.to))
     if args.json:
         show_json({"folder": args.to, "files": list(unpacked)})
@@ -145,9 +145,9 @@ def _unpack(args: argparse.Namespace) -> None:
 
 def _copy(args: argparse.Namespace) -> None:
     given = _access_from_options(args)
-    with storage.opened(args.archive, given) as found:
+    with storage.opened(args.archive, given) as opened:
         access = replace(given, passphrase=b"") if args.plain else given
-        _show(take.copy(found, args.to, args.keep or 0, access, args.controller), as_json=args.json)
+        _show(take.copy(opened, args.to, args.keep or 0, access, args.controller), as_json=args.json)
 
 
 def _schedule(_args: argparse.Namespace) -> None:

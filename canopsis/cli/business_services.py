@@ -103,15 +103,15 @@ def _state(health: Found) -> str:
 
 
 def _status(api: Api, args: argparse.Namespace) -> int:
-    found = list(pagination.pages(api, _PATH, {"problems": "true" if args.problems else None}, 1000))
+    services = list(pagination.pages(api, _PATH, {"problems": "true" if args.problems else None}, 1000))
     if args.json:
-        show_json(found)
+        show_json(services)
         return DONE
     rows = [
         (service["id"], _state(health), text_of(max(0, time.time() - service["since"])), health["output"])
         if (health := service["health"])
         else (service["id"], "not evaluated yet", "", "")
-        for service in found
+        for service in services
     ]
     print_line(table(("ID", "STATE", "FOR", "WHY"), rows))
     return DONE
@@ -122,8 +122,8 @@ def _tree(api: Api, args: argparse.Namespace) -> int:
 
     @cache
     def fetch_level(service_id: str) -> Found:
-        [found] = api.data("GET", f"{_PATH}/{quote(service_id, safe='')}/tree", query={"at": at})
-        return dict(found)
+        [level] = api.data("GET", f"{_PATH}/{quote(service_id, safe='')}/tree", query={"at": at})
+        return dict(level)
 
     expanded = set()
     # Programs expect the tree of a shared member at each of its places, but that can double the output at each level.
@@ -182,11 +182,14 @@ def _history(api: Api, args: argparse.Namespace) -> int:
 
 
 def _what_if(api: Api, args: argparse.Namespace) -> int:
-    found = api.data("GET", f"{PREFIX}/what-if", query={"host": args.host})
+    consequences = api.data("GET", f"{PREFIX}/what-if", query={"host": args.host})
     if args.json:
-        show_json(found)
-    elif found:
-        rows = [(service["business_service"], _state(service["before"]), _state(service["after"])) for service in found]
+        show_json(consequences)
+    elif consequences:
+        rows = [
+            (service["business_service"], _state(service["before"]), _state(service["after"]))
+            for service in consequences
+        ]
         print_line(table(("ID", "NOW", f"WITHOUT {args.host}"), rows))
     else:
         print_line(f"no business service depends on {args.host}")
@@ -203,21 +206,21 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         files.append({"name": "zabbix", "content": zabbix.fetch_services(args.zabbix, token, args.ca_file)})
     if not files:
         raise InputError("FILE", None, "at least one file, or --zabbix URL")
-    [found] = api.data("POST", f"{_PATH}/convert", msgspec.json.encode({"files": files}))
-    for note in () if args.json else found["notes"]:
+    [conversion] = api.data("POST", f"{_PATH}/convert", msgspec.json.encode({"files": files}))
+    for note in () if args.json else conversion["notes"]:
         print_progress(f"note: {note['where']}: {note['text']}")
     # An API of the previous release does not send this field.
-    if skipped := found.get("skipped", 0):
+    if skipped := conversion.get("skipped", 0):
         print_error(f"invalid parts that are left out: {skipped}; see the notes")
     if args.yaml:
-        write_export(yaml_of(found["items"]).encode())
+        write_export(yaml_of(conversion["items"]).encode())
         return NOT_DONE if skipped else DONE
 
-    items = [Located(item_of(item, "import"), "import") for item in found["items"]]
+    items = [Located(item_of(item, "import"), "import") for item in conversion["items"]]
     verb, options = ("plan", {}) if args.dry_run else ("apply", {"partial": True})
     plan = config_client.send(config_client.connect(Prefix.find()), verb, items, options)
     if args.json:
-        show_json(found | {"plan": msgspec.to_builtins(plan)})
+        show_json(conversion | {"plan": msgspec.to_builtins(plan)})
     elif plan.fingerprint:
         print_line("\n".join([*plan.lines(), plan.summary()]))
     for line in config_client.refusals(plan, items):

@@ -58,10 +58,10 @@ def _show(args: argparse.Namespace) -> int:
         show_json(shown)
         return DONE
     rows = (
-        (f"{file} [{section}] {key}", found["value"], found["from"])
+        (f"{file} [{section}] {key}", setting["value"], setting["from"])
         for file, sections in shown.items()
         for section, keys in sections.items()
-        for key, found in keys.items()
+        for key, setting in keys.items()
     )
     print_line(table(("KEY", "VALUE", "FROM"), rows))
     return DONE
@@ -97,8 +97,8 @@ def _current_value_line(entry: explain.DocumentedKey) -> str:
     except SiteError:
         return ""
     values = files.load_unchecked(prefix, entry.file)
-    found = explain.effective_values(values).get(entry.section, {}).get(entry.key.name)
-    return f"\n  here:    {found['value']} (from the {found['from']})" if found else ""
+    setting = explain.effective_values(values).get(entry.section, {}).get(entry.key.name)
+    return f"\n  here:    {setting['value']} (from the {setting['from']})" if setting else ""
 
 
 def _sample(args: argparse.Namespace) -> int:

@@ -62,13 +62,13 @@ def _export(args: argparse.Namespace) -> int:
         problem = "a folder is always exported as YAML"
         raise InputError("--json", args.to, allowed, problem=problem, advice="Remove --json, or export to a file")
     query = {"kind": args.kind or None, "ended": str(args.ended).lower(), "format": "json" if is_json else "yaml"}
-    found = config_client.export(config_client.connect(Prefix.find()), query, secrets=args.secrets)
-    for each in found:
+    exported = config_client.export(config_client.connect(Prefix.find()), query, secrets=args.secrets)
+    for each in exported:
         if "left_out" in each:
             print_progress(f"{each['kind']} is left out: {each['left_out']}")
         for item in each.get("unusable", ()):
             print_progress(f"left out, because this release cannot use it: {item}")
-    kinds = [each for each in found if "left_out" not in each]
+    kinds = [each for each in exported if "left_out" not in each]
     if args.to == "-":
         # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
         write_export(_join_exports(kinds, is_json).encode())
@@ -110,20 +110,20 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
     for flag, given in (("--prune-windows", args.prune_windows), ("--ended", args.ended)):
         if given and not args.prune:
             raise InputError(flag, given, "", f"{flag} needs --prune. Add --prune, or remove {flag}.")
-    found = [loaded for loaded in items_in(args.files) if not args.kind or loaded.item.kind in args.kind]
-    if not found and not (args.kind and args.prune):
+    items = [loaded for loaded in items_in(args.files) if not args.kind or loaded.item.kind in args.kind]
+    if not items and not (args.kind and args.prune):
         allowed = f"files with at least one item ({', '.join(SUFFIXES)})"
         raise InputError("FILE", " ".join(args.files), allowed, problem="no items were found in {value}")
     options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect", "skip_rejected")}
     plan = config_client.send(
-        config_client.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind}
+        config_client.connect(Prefix.find()), args.verb, with_secrets(items), options | {"kinds": args.kind}
     )
     if args.json:
         show_json(msgspec.to_builtins(plan))
     elif plan.fingerprint:
         footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
         print_line("\n".join([*plan.lines(), plan.summary(), *footer]))
-    for line in config_client.refusals(plan, found):
+    for line in config_client.refusals(plan, items):
         print_error(line)
     if plan.refused:
         if not plan.applied:

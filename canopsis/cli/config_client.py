@@ -29,8 +29,8 @@ def connect(prefix: Prefix) -> Api:
 def export(api: Api, query: Mapping[str, object], *, secrets: bool = False) -> list[dict[str, Any]]:
     """Export the configuration, as one entry per item type (rules, roles and so on). Raises SiteError."""
     method, path = ("POST", f"{_PATH}/export-secrets") if secrets else ("GET", _PATH)
-    found: list[dict[str, Any]] = api.data(method, path, query=query)
-    return found
+    items: list[dict[str, Any]] = api.data(method, path, query=query)
+    return items
 
 
 def send(api: Api, verb: str, items: Sequence[Located], options: Mapping[str, object]) -> Plan:

@@ -67,16 +67,16 @@ def main(argv: Sequence[str] | None = None) -> int:
         return _secrets(rest)
     if verb == "collection":
         return _collection(rest)
-    found = playbooks(find_home())
+    by_verb = playbooks(find_home())
     if verb == "local":
-        return _local(found, rest)
+        return _local(by_verb, rest)
     if verb in ("-h", "--help", "help"):
-        print_line(_help(found))
+        print_line(_help(by_verb))
         return DONE
-    if verb not in found:
-        print_error(_unknown(verb, ["local", "init", "secrets", "collection", *found]))
+    if verb not in by_verb:
+        print_error(_unknown(verb, ["local", "init", "secrets", "collection", *by_verb]))
         return USAGE
-    return _play(found[verb], rest)
+    return _play(by_verb[verb], rest)
 
 
 def _help(found: dict[str, Playbook]) -> str:
@@ -156,8 +156,8 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
 
 def _with_absolute_file(argument: str) -> str:
     """Make the file in ``-e @FILE`` absolute; return any other argument unchanged."""
-    found = re.fullmatch(r"(-e|--extra-vars=)?@([^/~].*)", argument)
-    return f"{found[1] or ''}@{Path.cwd() / found[2]}" if found else argument
+    match = re.fullmatch(r"(-e|--extra-vars=)?@([^/~].*)", argument)
+    return f"{match[1] or ''}@{Path.cwd() / match[2]}" if match else argument
 
 
 def _init(argv: Sequence[str]) -> int:

@@ -55,14 +55,14 @@ def main(argv: Sequence[str] | None = None) -> int:
         from canopsis.ops.support import secrets  # noqa: PLC0415
 
         set_site_secrets(secrets.collect_from_files(own_prefix()))
-    found = registry.discover_engines()
+    discovered = registry.discover_engines()
     with _background_migration(own_prefix()):
-        return process.main(process_settings, found.things, found.broken)
+        return process.main(process_settings, discovered.things, discovered.broken)
 
 
 def _forget(prefix: Prefix, host: str) -> int:
     with client.opened(settings.storage(prefix, "engines")) as db:
-        known = sorted({str(found["host"]) for found in leases.all_instances(db)})
+        known = sorted({str(instance["host"]) for instance in leases.all_instances(db)})
         count = leases.forget_host(db, host)
     if not count:
         allowed = suggest_names(host, known, what="hosts of engine processes")

@@ -78,11 +78,11 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
 
     def verb(name: str, run: object, about: str, entities: str | int = 0) -> argparse.ArgumentParser:
-        found = verbs.add_parser(name, help=about, description=about)
-        found.set_defaults(run=run)
+        subparser = verbs.add_parser(name, help=about, description=about)
+        subparser.set_defaults(run=run)
         if entities:
-            found.add_argument("entities", nargs=entities, type=_entity_id, metavar="ENTITY", help=_ENTITY)
-        return found
+            subparser.add_argument("entities", nargs=entities, type=_entity_id, metavar="ENTITY", help=_ENTITY)
+        return subparser
 
     listing = verb("list", _list, "list entities")
     listing.add_argument("--limit", type=count_argument, default=50, help="maximum number (default: %(default)s)")
@@ -168,8 +168,8 @@ def _facts(entity_id: str, shown: Found) -> dict[str, Any]:
     """Return an entity's non-empty fields as a flat dict, with each custom attribute as ``infos.NAME``."""
     named = {name: shown.get(name) for name in ("team", "owner", "tags")}
     named["parents"] = list(parent_host_names(entity_id, shown.get("parents", ())))
-    found = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}
-    return found | {INFO + name: value for name, value in sorted(shown.get(INFOS, {}).items())}
+    facts = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}
+    return facts | {INFO + name: value for name, value in sorted(shown.get(INFOS, {}).items())}
 
 
 def _text(value: object) -> str:
@@ -216,16 +216,16 @@ def _set(api: Api, args: argparse.Namespace) -> int:
 def _parse_assignments(pairs: Sequence[str]) -> dict[str, object]:
     """Parse ``NAME=VALUE`` arguments into entity fields. Values use the same syntax as CSV cells in an import."""
     infos: dict[str, object] = {}
-    found: dict[str, object] = {INFOS: infos}
+    assignments: dict[str, object] = {INFOS: infos}
     for pair in pairs:
         name, sign, value = pair.partition("=")
         if not sign or name == INFOS:
             raise InputError("NAME=VALUE", pair, "a name and a value such as site=paris; site= removes the value")
         if name in EDITABLE_FIELDS:
-            found[name] = sheets.decode_field(name, value)
+            assignments[name] = sheets.decode_field(name, value)
         else:
             infos[name.removeprefix(INFO)] = cells.decode_value(value) if value else None
-    return found
+    return assignments
 
 
 def _switch(api: Api, args: argparse.Namespace) -> int:

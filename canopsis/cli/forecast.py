@@ -26,14 +26,14 @@ def main(argv: Sequence[str] | None = None) -> int:
     prefix = own_prefix()
     if args.record:
         watch.record(prefix, time.time())
-    found = watch.current_forecasts(prefix, watch.fetch_status(prefix), time.time())
+    forecasts = watch.current_forecasts(prefix, watch.fetch_status(prefix), time.time())
     if args.json:
-        show_json(msgspec.to_builtins(found))
+        show_json(msgspec.to_builtins(forecasts))
     else:
         print_line(
             table(
                 ("HOST", "STATE", "FORECAST"),
-                ((forecast.host or "(all)", forecast.state, forecast.what) for forecast in found),
+                ((forecast.host or "(all)", forecast.state, forecast.what) for forecast in forecasts),
             )
         )
     return DONE

@@ -129,16 +129,16 @@ def _time(seconds: float) -> str:
 
 
 def _list_unmatched(api: Api, args: argparse.Namespace) -> int:
-    found = list(pagination.pages(api, _UNMATCHED, {}, 1000))
+    unmatched = list(pagination.pages(api, _UNMATCHED, {}, 1000))
     if args.json:
-        show_json(found)
+        show_json(unmatched)
     else:
-        rows = [(x["_id"], x["count"], x["kind"], x["host"], x["message"], x["reason"]) for x in found]
+        rows = [(x["_id"], x["count"], x["kind"], x["host"], x["message"], x["reason"]) for x in unmatched]
         print_line(table(("ID", "COUNT", "KIND", "LAST HOST", "PATTERN", "REJECTED BECAUSE"), rows))
     return DONE
 
 
 def _draft(api: Api, args: argparse.Namespace) -> int:
-    [found] = api.data("GET", f"{_UNMATCHED}/{quote(args.id, safe='')}")
-    write_export(yaml.safe_dump({"kind": "mapper"} | found["draft"], sort_keys=False, allow_unicode=True).encode())
+    [pattern] = api.data("GET", f"{_UNMATCHED}/{quote(args.id, safe='')}")
+    write_export(yaml.safe_dump({"kind": "mapper"} | pattern["draft"], sort_keys=False, allow_unicode=True).encode())
     return DONE

@@ -101,11 +101,11 @@ def _build_parser() -> argparse.ArgumentParser:
 def _find_path(api: Api, name: str) -> str:
     if name not in ("open", "last"):
         return f"{_INCIDENTS}/{quote(name, safe='')}"
-    found = api.data("GET", _INCIDENTS, query={"open": "true", "limit": 2} if name == "open" else {"limit": 1})
-    if len(found) != 1:
-        problem = "several major incidents are open" if found else f"there is no {name} major incident"
+    incidents = api.data("GET", _INCIDENTS, query={"open": "true", "limit": 2} if name == "open" else {"limit": 1})
+    if len(incidents) != 1:
+        problem = "several major incidents are open" if incidents else f"there is no {name} major incident"
         raise SiteError(f"{problem}; give an id from canopsis incidents list --all")
-    return f"{_INCIDENTS}/{found[0]['_id']}"
+    return f"{_INCIDENTS}/{incidents[0]['_id']}"
 
 
 def _encode_options(args: argparse.Namespace, *names: str, **fields: object) -> bytes:
@@ -129,11 +129,11 @@ def _print_incidents(incidents: Sequence[Mapping[str, Any]]) -> None:
 
 
 def _list(api: Api, args: argparse.Namespace) -> None:
-    found = list(pages(api, _INCIDENTS, {} if args.all else {"open": "true"}, 1000))
+    incidents = list(pages(api, _INCIDENTS, {} if args.all else {"open": "true"}, 1000))
     if args.json:
-        show_json(found)
+        show_json(incidents)
     else:
-        _print_incidents(found)
+        _print_incidents(incidents)
 
 
 def _declare(api: Api, args: argparse.Namespace) -> None:

@@ -56,16 +56,16 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _list(site: Accounts, args: argparse.Namespace) -> None:
-    found: list[Mapping[str, Any]] = []
+    keys: list[Mapping[str, Any]] = []
     place: int | str | None = 0
     while isinstance(place, int):
         page = accounts.keys(site.db, KeyQuery(user=args.user, paging=Paging(place, MAX_LIMIT)))
-        found += page.data
+        keys += page.data
         place = page.next
     if args.json:
-        show_json([{name: _time(value) if name in _TIMES else value for name, value in each.items()} for each in found])
+        show_json([{name: _time(value) if name in _TIMES else value for name, value in each.items()} for each in keys])
     else:
-        print_line(table(_HEADER, map(_row, found)) if found else "no keys")
+        print_line(table(_HEADER, map(_row, keys)) if keys else "no keys")
 
 
 _TIMES = ("until", "created", "last_used")

@@ -120,8 +120,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def load(name: str) -> Main:
     """Import a sub-command and return its ``main``. The others are not imported, which keeps startup fast."""
-    found: Main = importlib.import_module(f"canopsis.cli.{COMMANDS[name].module}").main
-    return found
+    entry_point: Main = importlib.import_module(f"canopsis.cli.{COMMANDS[name].module}").main
+    return entry_point
 
 
 def _help() -> str:

@@ -175,7 +175,7 @@ def _duty(duty: Found, zone: ZoneInfo) -> list[str]:
 
 def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = _period(args, zone)
-    found = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
+    shifts = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
     rows = [
         (
             times.format_period(each["start"], each["stop"], zone),
@@ -183,9 +183,9 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
             next(iter(each["names"][1:]), "-"),
             each["reason"],
         )
-        for each in found
+        for each in shifts
     ]
-    return _show(args, found, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
+    return _show(args, shifts, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
 
 
 def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
@@ -257,13 +257,13 @@ def _replace_contact(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int
 
 
 def _check_readiness(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
-    found = _request(api, "GET", f"{PREFIX}/on-call-readiness")["data"]
+    findings = _request(api, "GET", f"{PREFIX}/on-call-readiness")["data"]
     if args.json:
-        show_json(found)
+        show_json(findings)
     else:
-        lines = [finding.as_problem().text() for finding in msgspec.convert(found, list[readiness.ReadinessFinding])]
+        lines = [finding.as_problem().text() for finding in msgspec.convert(findings, list[readiness.ReadinessFinding])]
         print_line("\n".join(lines) or f"no problem found for the next {readiness.DAYS} days")
-    return NOT_DONE if found else DONE
+    return NOT_DONE if findings else DONE
 
 
 def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
@@ -290,14 +290,14 @@ def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
 def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     body = {name: getattr(args, name) for name in ("rota", "place", "days", "dry_run")}
     body |= {"names": dict(map(_alias, args.name)), "content": read_text(args.file), "timezone": args.zone or ""}
-    found = _request(api, "POST", _CALENDAR, body)["data"]
+    results = _request(api, "POST", _CALENDAR, body)["data"]
     fields = ("summary", "outcome", "contact", "shifts", "reason")
-    rows = [[each.get(name, "") for name in fields] for each in found]
-    _show(args, found, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
-    shifts = sum(each.get("shifts", 0) for each in found)
+    rows = [[each.get(name, "") for name in fields] for each in results]
+    _show(args, results, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
+    shifts = sum(each.get("shifts", 0) for each in results)
     if not args.json:
         print_line(f"shifts saved: {shifts}" if shifts and not args.dry_run else "nothing is saved")
-    return DONE if shifts and all(each["outcome"] != "refused" for each in found) else NOT_DONE
+    return DONE if shifts and all(each["outcome"] != "refused" for each in results) else NOT_DONE
 
 
 def _alias(text: str) -> tuple[str, str]:
@@ -358,8 +358,8 @@ def _path(args: argparse.Namespace, below: str) -> str:
 def _request(api: Api, method: str, path: str, body: Found | None = None, query: Found | None = None) -> dict[str, Any]:
     response = api.call(method, path, None if body is None else json.dumps(body).encode(), query=query)
     response.require_success()
-    found: dict[str, Any] = response.json()
-    return found
+    decoded: dict[str, Any] = response.json()
+    return decoded
 
 
 _VERBS: dict[str, tuple[Verb, str]] = {

@@ -40,17 +40,17 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     api = site_api()
-    found = {"problems": api.data("GET", f"{PREFIX}/problems", query={"limit": _MAX_PROBLEMS})}
+    sections = {"problems": api.data("GET", f"{PREFIX}/problems", query={"limit": _MAX_PROBLEMS})}
     for name, path in _OPTIONAL_PARTS.items():
         response = api.call("GET", f"{PREFIX}/{path}")
         if response.good:
-            found[name] = response.json()["data"]
+            sections[name] = response.json()["data"]
         elif response.status not in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
             raise SiteError(f"GET {PREFIX}/{path}: {response.problem()}")
     if args.json:
-        show_json(found)
+        show_json(sections)
     else:
-        print_line("\n\n".join(_paragraphs(found, time.time())))
+        print_line("\n\n".join(_paragraphs(sections, time.time())))
     return DONE
 
 

@@ -168,14 +168,14 @@ def _number(value: object) -> float:
 
 def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     kinds = [kind.strip() for kind in args.strikes.split(",") if kind.strip()]
-    found = outages.program_strikes(kinds, Supervisor(prefix.socket)) if kinds else []
-    found += [outages.Command(*command) for command in args.command_strike]
-    if not found:
+    strikes = outages.program_strikes(kinds, Supervisor(prefix.socket)) if kinds else []
+    strikes += [outages.Command(*command) for command in args.command_strike]
+    if not strikes:
         allowed = f"{ALL_STRIKES}, or a --command-strike: the proof needs at least one fault"
         problem = "{value} selects no fault to inject"
         advice = f"Use {ALL_STRIKES}, or add a --command-strike"
         raise InputError("--strikes", args.strikes, allowed, problem=problem, advice=advice)
-    return found
+    return strikes
 
 
 def _require_healthy(site: Site) -> None:

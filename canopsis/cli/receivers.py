@@ -36,18 +36,18 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _test(api: Api, args: argparse.Namespace) -> int:
     (queued,) = api.data("POST", f"{PREFIX}/{KIND.path}/{quote(args.id, safe='')}/test")
     path = f"{PREFIX}/notifications/{queued['notification_id']}"
-    found: dict[str, Any] = {}
+    result: dict[str, Any] = {}
 
     def was_attempted() -> bool:
-        found.update(*api.data("GET", path))
-        return found["state"] != "waiting" or bool(found.get("reason"))
+        result.update(*api.data("GET", path))
+        return result["state"] != "waiting" or bool(result.get("reason"))
 
     until(was_attempted, args.wait)
-    is_sent = found["state"] == "sent"
+    is_sent = result["state"] == "sent"
     if args.json:
-        show_json(found)
+        show_json(result)
     else:
-        (print_line if is_sent else print_error)(f"receiver {args.id}: {_result(found, path)}")
+        (print_line if is_sent else print_error)(f"receiver {args.id}: {_result(result, path)}")
     return DONE if is_sent else NOT_DONE
 
 

@@ -43,22 +43,22 @@ def main(argv: Sequence[str] | None = None) -> int:
     prefix = own_prefix()
     access = take.configured_access(prefix, given, args.credentials_file)
     with ExitStack() as stack:
-        found = stack.enter_context(storage.opened(args.archive, access))
-        db, origin, changes = stack.enter_context(take.database(prefix)), found.manifest.origin, None
-        print_line(describe_backup(found.manifest))
-        restore.check(db, found.manifest, args.consent)
+        opened = stack.enter_context(storage.opened(args.archive, access))
+        db, origin, changes = stack.enter_context(take.database(prefix)), opened.manifest.origin, None
+        print_line(describe_backup(opened.manifest))
+        restore.check(db, opened.manifest, args.consent)
         if until:
             saved = restore.save_changes(prefix, db, origin, until, access.passphrase)
             changes = stack.enter_context(archive.opened(saved, access.passphrase))
             print_line(f"the changes up to {until.isoformat()} are in {saved}; delete it after the restore")
-        restore.check_can_finish(db, found)
+        restore.check_can_finish(db, opened)
         if args.check:
             print_line("it can be restored; nothing was changed")
             return DONE
         stack.enter_context(paused(prefix, author=author, reason="restore"))
-        changed = restore.restore(prefix, db, found, changes, print_line)
+        changed = restore.restore(prefix, db, opened, changes, print_line)
         print_line(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
-        _audit(db, author, (changes or found).manifest.origin)
+        _audit(db, author, (changes or opened).manifest.origin)
         restore.start(prefix, print_line)
         for cut in expiry.pending_cuts(db, settings.retention(prefix)):
             print_line(_describe_kept_retention(cut))
@@ -88,8 +88,8 @@ def _parse_until(text: str | None) -> datetime | None:
     if text is None:
         return None
     with suppress(ValueError, OverflowError):
-        if (found := parse_date(text)).tzinfo:
-            return found.astimezone(UTC)
+        if (moment := parse_date(text)).tzinfo:
+            return moment.astimezone(UTC)
     raise InputError("--until", text, "a time with its zone, such as 2027-01-04T09:30:00Z or 2027-01-04T10:30+01:00")
 
 

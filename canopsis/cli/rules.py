@@ -138,16 +138,16 @@ def _add_try(attempt: argparse.ArgumentParser) -> None:
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:
-    found = list(pages(api, _path(args.kind), {}, _PAGE))
+    rules = list(pages(api, _path(args.kind), {}, _PAGE))
     if args.json:
-        show_json(found)
-    elif not found:
+        show_json(rules)
+    elif not rules:
         print_line(f"no {KINDS[args.kind].noun or args.kind}")
     else:
-        rows = [_row(KINDS[args.kind], rule) for rule in found]
+        rows = [_row(KINDS[args.kind], rule) for rule in rules]
         lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
         print_line("\n".join(truncate(line, _WIDTH) for line in lines))
-        for rule in found:
+        for rule in rules:
             if "unusable" in rule:
                 print_line(f"{rule['id']} cannot be used: {rule['unusable']}")
             if "ambiguous" in rule:
@@ -178,8 +178,8 @@ def _cell(value: object) -> str:
 
 
 def _show(api: Api, args: argparse.Namespace) -> int:
-    found = api.data("GET", _path(args.kind, args.id))
-    (rule,) = found if isinstance(found, list) else [found]
+    documents = api.data("GET", _path(args.kind, args.id))
+    (rule,) = documents if isinstance(documents, list) else [documents]
     if args.json:
         show_json(rule)
         return DONE
@@ -242,11 +242,11 @@ def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
     if args.at:
         local = datetime.fromtimestamp(now)
         body["at"] = times.read(args.at, "--at", local, local).astimezone()
-    found = api.data("POST", f"{_path(name)}/try", _json(body))
+    results = api.data("POST", f"{_path(name)}/try", _json(body))
     if args.json:
-        show_json(found)
+        show_json(results)
         return DONE
-    told = msgspec.convert(found, list[RuleDryRun])
+    told = msgspec.convert(results, list[RuleDryRun])
     for alarm_id, given in named.items():
         print_line(ExplanationFormatter(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
     return DONE
@@ -265,11 +265,13 @@ def _try(api: Api, args: argparse.Namespace) -> int:
         "event_ids": args.stored,
         "alone": args.alone,
     }
-    found = api.data("POST", f"{_path(tried.name)}/try", _json({name: value for name, value in body.items() if value}))
+    results = api.data(
+        "POST", f"{_path(tried.name)}/try", _json({name: value for name, value in body.items() if value})
+    )
     if args.json:
-        show_json(found)
+        show_json(results)
         return DONE
-    for rule in found:
+    for rule in results:
         print_line("\n".join(_dry_run_lines(rule)))
     return DONE
 

@@ -84,8 +84,8 @@ def _print(args: argparse.Namespace, data: object, text: str) -> int:
 def _call_run(api: Api, run_id: str, action: str = "") -> Run:
     """Post an action on a run, or only read it."""
     path = f"{PREFIX}/runs/{quote(run_id, safe='')}"
-    [found] = api.data("POST", f"{path}/{action}") if action else api.data("GET", path)
-    return msgspec.convert(found, Run)
+    [run] = api.data("POST", f"{path}/{action}") if action else api.data("GET", path)
+    return msgspec.convert(run, Run)
 
 
 def _read_runbooks(api: Api, alarm_id: str) -> list[Any]:
@@ -110,15 +110,15 @@ def _describe_run(run: Run) -> str:
 
 
 def _show_steps(api: Api, args: argparse.Namespace) -> int:
-    found, lines = _read_runbooks(api, id_of(api, args.alarm)), []
-    for each in found:
+    runbooks, lines = _read_runbooks(api, id_of(api, args.alarm)), []
+    for each in runbooks:
         lines.append(f"{each['name']} ({each['id']})")
         steps = msgspec.convert(each["steps"], list[RunStep])
         lines += [_describe_step(number, step) for number, step in enumerate(steps, 1)]
         for label, run in (("automatic run", each["automatic_run"]), ("run", each["run"])):
             if run:
                 lines.append(f"  {label} {run['_id']}: {run['state']}")
-    return _print(args, found, "\n".join(lines) or "No runbook matches this alarm.")
+    return _print(args, runbooks, "\n".join(lines) or "No runbook matches this alarm.")
 
 
 def _take_step(api: Api, args: argparse.Namespace) -> int:
@@ -168,12 +168,12 @@ def _show_run(api: Api, args: argparse.Namespace) -> int:
 
 def _list_runs(api: Api, args: argparse.Namespace) -> int:
     query = {name: value for name in ("state", "runbook") if (value := getattr(args, name))}
-    found, zone, rows = api.data("GET", f"{PREFIX}/runs", query=query), times.zone_named(None), []
+    runs, zone, rows = api.data("GET", f"{PREFIX}/runs", query=query), times.zone_named(None), []
     names = DisplayNames(api)
-    for run in msgspec.convert([names.replace_ids(each) for each in found], list[Run]):
+    for run in msgspec.convert([names.replace_ids(each) for each in runs], list[Run]):
         created = f"{datetime.fromtimestamp(run.created, zone):%Y-%m-%d %H:%M}"
         rows.append((created, run.id, run.name, entity_label(run.entity_id), run.author, run.state, run.step.reason))
-    return _print(args, found, table(("TIME", "RUN", "RUNBOOK", "ALARM", "BY", "STATE", "REASON"), rows))
+    return _print(args, runs, table(("TIME", "RUN", "RUNBOOK", "ALARM", "BY", "STATE", "REASON"), rows))
 
 
 def _set_arming(api: Api, args: argparse.Namespace) -> int:
@@ -188,13 +188,13 @@ def _switch(api: Api, args: argparse.Namespace) -> int:
 
 
 def _show_automation(api: Api, args: argparse.Namespace) -> int:
-    [found] = api.data("GET", f"{PREFIX}/automation")
-    names, armings = DisplayNames(api), sorted(found["runbooks"].items())
+    [automation] = api.data("GET", f"{PREFIX}/automation")
+    names, armings = DisplayNames(api), sorted(automation["runbooks"].items())
     rows = [(runbook_id, arming["mode"], names.replace_id("by", arming["by"])) for runbook_id, arming in armings]
-    author = names.replace_id("by", found["by"])
+    author = names.replace_id("by", automation["by"])
     lines = [
-        f"{author} has stopped all automatic runs." if found["stopped"] else "Automatic runs are allowed.",
-        "A runner is alive." if found["runner_alive"] else "No runner is alive, so no job can start.",
+        f"{author} has stopped all automatic runs." if automation["stopped"] else "Automatic runs are allowed.",
+        "A runner is alive." if automation["runner_alive"] else "No runner is alive, so no job can start.",
         table(("RUNBOOK", "MODE", "BY"), rows),
     ]
-    return _print(args, found, "\n".join(lines))
+    return _print(args, automation, "\n".join(lines))

@@ -75,11 +75,11 @@ def _path(service_id: str) -> str:
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:
-    found = api.data("GET", f"{PREFIX}/sla", query={"period": args.period})
+    rows = api.data("GET", f"{PREFIX}/sla", query={"period": args.period})
     if args.json:
-        show_json(found)
+        show_json(rows)
     else:
-        print_line(table(_HEADER, map(_row, found)))
+        print_line(table(_HEADER, map(_row, rows)))
     return DONE
 
 
@@ -104,11 +104,11 @@ def _row(figures: Found) -> list[object]:
 def _show(api: Api, args: argparse.Namespace) -> int:
     query = {"period": args.period, "revision": args.revision}
     query |= {"definition": "current"} if args.current_definition else {}
-    [found] = api.data("GET", f"{_path(args.id)}/sla", query=query)
+    [report] = api.data("GET", f"{_path(args.id)}/sla", query=query)
     if args.json:
-        show_json(found)
+        show_json(report)
     else:
-        print_line("\n".join([table(_HEADER, [_row(found)]), *_details(DisplayNames(api).replace_ids(found))]))
+        print_line("\n".join([table(_HEADER, [_row(report)]), *_details(DisplayNames(api).replace_ids(report))]))
     return DONE
 
 
@@ -139,9 +139,9 @@ def _correct(api: Api, args: argparse.Namespace) -> int:
     )
     body = {"start": datetime.fromtimestamp(start, UTC), "stop": datetime.fromtimestamp(stop, UTC)}
     sent = msgspec.json.encode(body | {"counts_as": args.counts_as, "reason": args.reason})
-    [found] = api.data("POST", f"{_path(args.id)}/corrections", sent)
+    [correction] = api.data("POST", f"{_path(args.id)}/corrections", sent)
     if args.json:
-        show_json(found)
+        show_json(correction)
     else:
         print_line(f"{args.id}: {times.format_period(start, stop, zone)} now counts as {args.counts_as}")
     return DONE

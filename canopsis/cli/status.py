@@ -58,19 +58,19 @@ def main(argv: Sequence[str] | None = None) -> int:
 def collect_report(prefix: Prefix) -> HealthReport:
     """Collect the site's health as seen from this host. Raises ConfigError if hypcontrol.conf is invalid."""
     wanted = [service for _, names in hypcontrol.sections_of_host(prefix) for service in names]
-    found = services.status(prefix)
-    problems = [*free_disk.problems(prefix), *_keeper_problems(prefix), *health.program_problems(found, wanted)]
+    statuses = services.status(prefix)
+    problems = [*free_disk.problems(prefix), *_keeper_problems(prefix), *health.program_problems(statuses, wanted)]
     status, api_problems = _fetch_api_status(prefix)
     problems += api_problems
     if status is not None:
         problems += health.site_problems(status)
-    if any(each.program == "rabbitmq-server" and each.ok for each in found):
-        problems += [*_stuck_queues(prefix), *broker_cluster.problems(prefix, found)]
+    if any(each.program == "rabbitmq-server" and each.ok for each in statuses):
+        problems += [*_stuck_queues(prefix), *broker_cluster.problems(prefix, statuses)]
     if any(problem.is_fault for problem in problems):
-        problems += _log_problems(prefix, found, status)
+        problems += _log_problems(prefix, statuses, status)
     last = record.read(prefix)
     problems += last.problems(backup(prefix).every, time.time())
-    return HealthReport(found, status, problems, last, watch.current_forecasts(prefix, status, time.time()))
+    return HealthReport(statuses, status, problems, last, watch.current_forecasts(prefix, status, time.time()))
 
 
 def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:

@@ -115,22 +115,22 @@ def _publish(api: Api, args: argparse.Namespace) -> int:
     body = {name: getattr(args, name) for name in ("incident", "title", "message")}
     body |= {name: value for name in ("phase", "services") if (value := getattr(args, name))}
     body["keep_other_services"] = True
-    [found] = api.data("POST", f"{_path(args)}/updates", msgspec.json.encode(body))
-    print_line(f"published; to continue it, use --incident {found['incident']}")
+    [update] = api.data("POST", f"{_path(args)}/updates", msgspec.json.encode(body))
+    print_line(f"published; to continue it, use --incident {update['incident']}")
     return DONE
 
 
 def _updates(api: Api, args: argparse.Namespace) -> int:
-    found, zone = api.data("GET", f"{_path(args)}/updates"), times.zone_named(None)
+    updates, zone = api.data("GET", f"{_path(args)}/updates"), times.zone_named(None)
     if args.json:
-        show_json(found)
+        show_json(updates)
         return DONE
     rows = [
         (
             f"{datetime.fromtimestamp(each['created'], zone):%Y-%m-%d %H:%M}",
             *(" ".join(each[name].split()) for name in ("_id", "incident", "phase", "title", "message")),
         )
-        for each in found
+        for each in updates
     ]
     print_line(table(("TIME", "UPDATE", "INCIDENT", "PHASE", "TITLE", "MESSAGE"), rows))
     return DONE
@@ -143,13 +143,13 @@ def _withdraw(api: Api, args: argparse.Namespace) -> int:
 
 
 def _subscribers(api: Api, args: argparse.Namespace) -> int:
-    found = list(pages(api, f"{_path(args)}/subscribers", {}, 1000))
+    subscribers = list(pages(api, f"{_path(args)}/subscribers", {}, 1000))
     if args.json:
-        show_json(found)
+        show_json(subscribers)
         return DONE
     rows = [
         (each["address"], each["state"], ", ".join(each["services"]) or "all", str(each["queued"]), each["error"])
-        for each in found
+        for each in subscribers
     ]
     print_line(table(("ADDRESS", "STATE", "SERVICES", "QUEUED", "ERROR"), rows))
     return DONE

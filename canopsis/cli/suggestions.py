@@ -64,8 +64,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _load(api: Api, args: argparse.Namespace) -> Found:
-    [found] = api.data("GET", _PATH, query={"days": args.days, "timezone": times.zone_named(args.zone).key})
-    return dict(found)
+    [result] = api.data("GET", _PATH, query={"days": args.days, "timezone": times.zone_named(args.zone).key})
+    return dict(result)
 
 
 def _effect(replay: Found) -> str:
@@ -76,8 +76,8 @@ def _effect(replay: Found) -> str:
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:
-    found = _load(api, args)
-    shown = found["rejected" if args.rejected else "suggestions"]
+    result = _load(api, args)
+    shown = result["rejected" if args.rejected else "suggestions"]
     if args.json:
         show_json(shown)
         return DONE
@@ -86,14 +86,15 @@ def _list(api: Api, args: argparse.Namespace) -> int:
             f"{suggestion['id']}\n  {suggestion['summary']}\n  {_REMEDIES[suggestion['kind']]} {_effect(suggestion['replay'])}"
         )
     if not shown:
-        print_line(f"no {'rejected ' if args.rejected else ''}suggestions from {found['alarms']} alarms")
+        print_line(f"no {'rejected ' if args.rejected else ''}suggestions from {result['alarms']} alarms")
     return DONE
 
 
 def _accept(api: Api, args: argparse.Namespace) -> int:
-    found = _load(api, args)
+    result = _load(api, args)
     chosen = next(
-        (suggestion for suggestion in (*found["suggestions"], *found["rejected"]) if suggestion["id"] == args.id), None
+        (suggestion for suggestion in (*result["suggestions"], *result["rejected"]) if suggestion["id"] == args.id),
+        None,
     )
     if chosen is None:
         raise InputError.not_found("ID", args.id, "an id that canopsis suggestions list shows, with the same --days")

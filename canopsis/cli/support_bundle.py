@@ -32,11 +32,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     now = time.time()
     name = f"canopsis-support-{socket.gethostname()}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}"
     path = (args.file or Path(f"{name}.tar.gz")).absolute()
-    found = _write(path, name, now)
+    gathered = _write(path, name, now)
     if args.json:
-        show_json({"file": str(path), "files": sorted(found.parts), "missing": found.missing})
+        show_json({"file": str(path), "files": sorted(gathered.parts), "missing": gathered.missing})
     else:
-        print_line("\n".join([*(f"missing: {omission}" for omission in found.missing), f"wrote {path}"]))
+        print_line("\n".join([*(f"missing: {omission}" for omission in gathered.missing), f"wrote {path}"]))
         print_line(
             "Secrets are masked. Names of hosts and users, and texts of events, are not: read it before you send it."
         )
@@ -47,15 +47,15 @@ def _write(path: Path, name: str, now: float) -> bundle.Bundle:
     # Open the file before dropping root privileges: the site's user may not be able to write to this folder.
     file, is_complete = _create_file(path), False
     try:
-        found = _gather(own_prefix())
-        _write_content(file, bundle.pack_bundle(found, name, now), path)
+        gathered = _gather(own_prefix())
+        _write_content(file, bundle.pack_bundle(gathered, name, now), path)
         is_complete = True
     finally:
         if not is_complete:
             with suppress(OSError):
                 file.close()
                 path.unlink()
-    return found
+    return gathered
 
 
 def _create_file(path: Path) -> BinaryIO:
@@ -77,6 +77,6 @@ def _write_content(file: BinaryIO, content: bytes, path: Path) -> None:
 
 
 def _gather(prefix: Prefix) -> bundle.Bundle:
-    found, report = doctor.examine(prefix)
-    given = {"doctor.txt": f"{doctor.render(found)}\n", "doctor.json": found, "status.json": report.facts()}
+    diagnosis, report = doctor.examine(prefix)
+    given = {"doctor.txt": f"{doctor.render(diagnosis)}\n", "doctor.json": diagnosis, "status.json": report.facts()}
     return bundle.gather(prefix, given | {"versions.json": version.versions()})

@@ -28,12 +28,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     api = site_api()
     path = f"{PREFIX}/alarms/{quote(id_of(api, args.alarm), safe='')}/send"
     (accepted,) = api.data("POST", path, json.dumps({"receiver": args.receiver}).encode())
-    found = _wait_for_attempt(api, accepted, args) if args.wait > 0 else None
-    is_done = args.wait <= 0 or (found is not None and found["state"] == "sent")
+    attempt = _wait_for_attempt(api, accepted, args) if args.wait > 0 else None
+    is_done = args.wait <= 0 or (attempt is not None and attempt["state"] == "sent")
     if args.json:
-        show_json(found or accepted)
+        show_json(attempt or accepted)
     else:
-        (print_line if is_done else print_error)(f"{args.receiver}: {_result(found)}")
+        (print_line if is_done else print_error)(f"{args.receiver}: {_result(attempt)}")
     return DONE if is_done else NOT_DONE
 
 
@@ -55,16 +55,16 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 def _wait_for_attempt(api: Api, accepted: Mapping[str, Any], args: argparse.Namespace) -> Mapping[str, Any] | None:
     """Wait for the first delivery attempt and return the notification, or None on timeout. Raises SiteError."""
     asked = {"alarm_id": accepted["alarm_id"], "receiver": args.receiver}
-    found: list[Mapping[str, Any]] = []
+    attempts: list[Mapping[str, Any]] = []
 
     def has_result() -> bool:
         own = (
             x for x in api.data("GET", f"{PREFIX}/notifications", query=asked) if x["event_id"] == accepted["event_id"]
         )
-        found.extend(ticket for ticket in own if ticket["state"] != "waiting" or ticket.get("reason"))
-        return bool(found)
+        attempts.extend(ticket for ticket in own if ticket["state"] != "waiting" or ticket.get("reason"))
+        return bool(attempts)
 
-    return found[0] if wait.until(has_result, args.wait) else None
+    return attempts[0] if wait.until(has_result, args.wait) else None
 
 
 def _result(found: Mapping[str, Any] | None) -> str:

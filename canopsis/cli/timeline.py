@@ -25,6 +25,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--language", choices=LANGUAGES, default="en", help="the language (default: %(default)s)")
     args = parse.parse_args(argv)
     api, query = site_api(), {"timezone": times.zone_named(args.zone).key, "language": args.language}
-    [found] = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/timeline", query=query)
-    write_export(found["markdown"].encode())
+    [timeline] = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/timeline", query=query)
+    write_export(timeline["markdown"].encode())
     return DONE

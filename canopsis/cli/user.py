@@ -81,11 +81,11 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _list(site: Accounts, args: argparse.Namespace) -> None:
-    found = users.listing(site.db)
+    accounts = users.listing(site.db)
     if args.json:
-        show_json([_show_user(user) for user in found])
+        show_json([_show_user(user) for user in accounts])
         return
-    print_line(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, found)))
+    print_line(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, accounts)))
 
 
 def _row(user: User) -> tuple[str, ...]:
@@ -109,11 +109,11 @@ def _key(site: Accounts, args: argparse.Namespace) -> None:
 
 def _limits(key: AuthKey) -> str:
     """Format an API key's name with its restrictions: its role and its expiry time."""
-    found: list[str] = [key.role] if key.role else []
+    limits: list[str] = [key.role] if key.role else []
     if key.until is not None:
         ended = "ended" if key.until <= time.time() else "until"
-        found.append(f"{ended} {datetime.fromtimestamp(key.until).astimezone():%Y-%m-%d %H:%M}")
-    return f"{key.id} ({', '.join(found)})" if found else key.id
+        limits.append(f"{ended} {datetime.fromtimestamp(key.until).astimezone():%Y-%m-%d %H:%M}")
+    return f"{key.id} ({', '.join(limits)})" if limits else key.id
 
 
 def _ensure(site: Accounts, args: argparse.Namespace) -> None:

@@ -86,9 +86,9 @@ def make(prefix: Prefix, create: Create = create_app) -> Flask:
 def chain(prefix: Prefix) -> tuple[Process, ...]:
     """Return the configured engine processes, or an empty tuple if this host has no valid engine configuration."""
     try:
-        found = settings.chain(prefix)
-        found.check(registry.registry())
+        configured = settings.chain(prefix)
+        configured.check(registry.registry())
     except ConfigError as error:
         _LOG.info("using the chain that the engines recorded: %s", error)
         return ()
-    return processes(found.documents(registry.registry()))
+    return processes(configured.documents(registry.registry()))

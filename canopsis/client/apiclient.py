@@ -143,18 +143,18 @@ class Api:
         """Send a request and return the ``data`` field of the JSON response. Raises SiteError for an error status."""
         response = self.call(method, path, body, query=query)
         response.require_success(f"{method} {path}")
-        found = response.json()
-        return found["data"] if isinstance(found, dict) and "data" in found else found
+        decoded = response.json()
+        return decoded["data"] if isinstance(decoded, dict) and "data" in decoded else decoded
 
     def silent(self) -> dict[str, str]:
         """Map each unreachable web server's URL to its error. The server that responded last is not checked."""
-        found = {}
+        silent_urls = {}
         for url in self._urls[1:]:
             try:
                 self._client.connect(url).close()
             except HttpError as error:
-                found[url] = self._reason(url, error)
-        return found
+                silent_urls[url] = self._reason(url, error)
+        return silent_urls
 
     def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> ApiResponse:
         """Send a request to the first web server that can be reached.

@@ -54,8 +54,8 @@ def _report(api: Api, method: str, path: str, body: bytes | None = None, query: 
             break
         time.sleep(response.retry_after)  # noqa: TID251 - the server asks for this pause
     if response.good:
-        found: Report = response.json()["data"][0]
-        return found
+        report: Report = response.json()["data"][0]
+        return report
     problem = response.json() if response.content_type == "application/problem+json" else {}
     lines = [response.problem(), *problem.get("errors", [])[1:]]
     if problem.get("columns") and not problem.get("host_column"):

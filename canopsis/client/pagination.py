@@ -36,5 +36,5 @@ def parts(api: Api, path: str) -> Iterator[Found]:
 def _get(api: Api, path: str, query: Mapping[str, object]) -> Found:
     response = api.call("GET", path, query=query)
     response.require_success(f"GET {path}")
-    found: Found = response.json()
-    return found
+    page: Found = response.json()
+    return page

@@ -144,8 +144,8 @@ def _encode_events(events: Sequence[Event]) -> bytes:
 def _results_by_index(response: ApiResponse) -> dict[int, Mapping[str, Any]]:
     """Return the per-event results of a response, keyed by the event's index in the request."""
     try:
-        found = json.loads(response.content)
-        result = found.get("data") if response.good else found.get("errors")
+        decoded = json.loads(response.content)
+        result = decoded.get("data") if response.good else decoded.get("errors")
         return {one["index"]: one for one in result or () if isinstance(one["index"], int)}
     except (ValueError, KeyError, TypeError, AttributeError):
         return {}

@@ -17,7 +17,7 @@ def fetch_services(url: str, token: str, ca_file: str = "") -> str:
         raise InputError("--zabbix", url, "the address of the frontend, such as https://zabbix.example.org/zabbix")
     zabbix = Zabbix(ZabbixSettings(url=url, token=token, ca_file=ca_file, timeout=_TIMEOUT, use_proxy=False))
     try:
-        found = {"services": zabbix.call("service.get", SERVICE_QUERY), "slas": zabbix.call("sla.get", SLA_QUERY)}
+        exported = {"services": zabbix.call("service.get", SERVICE_QUERY), "slas": zabbix.call("sla.get", SLA_QUERY)}
     except DeliveryError as error:
         raise SiteError(f"the services of Zabbix cannot be read: {error}; check the URL and the token") from None
-    return json.dumps(found)
+    return json.dumps(exported)

@@ -84,12 +84,12 @@ The new name is in the same module. With ``+``, it is in ``store_functions.py``.
 
 
 def _by_module(rows: Sequence[tuple[str, str]]) -> dict[str, dict[str, str]]:
-    found: dict[str, dict[str, str]] = {}
+    by_module: dict[str, dict[str, str]] = {}
     for module, names in rows:
         for name in names.split():
             old, _, new = name.partition(":")
-            found.setdefault(f"canopsis.{module}", {})[old] = new
-    return found
+            by_module.setdefault(f"canopsis.{module}", {})[old] = new
+    return by_module
 
 
 ALIASES = _by_module(_ALIASES)

@@ -39,40 +39,40 @@ def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
 def windows_perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
     """Return the maintenance windows, as they are now, that may cover an entity in a time range."""
     kind, host, _ = names_in(entity_id)
-    found = []
+    covering = []
     for window in rules.of_kind(db, maintenance_window.KIND.name, since, ()).values():
         has_begun = "start" not in window or window["start"].timestamp() < until
         if not has_begun or not window["enabled"] or "unusable" in window:
             continue
         if entity_id in window.get("entities", ()) or (kind != "connector" and host in window.get("hosts", ())):
-            found.append(window | {"listed": True})
+            covering.append(window | {"listed": True})
         elif "pattern" in window:
-            found.append(window)
-    return found
+            covering.append(window)
+    return covering
 
 
 def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
     """Return ``{notice id: alarm id}`` for the due notices. A notice is an alarm's notification state in one rule."""
     with store_errors("reading notices"):
-        found = db[notices.COLLECTION].find({"wake_at": {"$gte": 0, "$lte": now}}, ["alarm_id"])
-        return {document["_id"]: document["alarm_id"] for document in found.sort("wake_at").limit(limit)}
+        cursor = db[notices.COLLECTION].find({"wake_at": {"$gte": 0, "$lte": now}}, ["alarm_id"])
+        return {document["_id"]: document["alarm_id"] for document in cursor.sort("wake_at").limit(limit)}
 
 
 def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:
     """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
-    found: dict[str, dict[str, list[str]]] = {}
+    members: dict[str, dict[str, list[str]]] = {}
     with store_errors("reading notices"):
         for document in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
             owners = document["problem"].get("owners", []) if "problem" in document else document.get("names", [])
-            found.setdefault(document["under"], {})[document["_id"]] = owners
-    return found
+            members.setdefault(document["under"], {})[document["_id"]] = owners
+    return members
 
 
 def lone_alarm(db: Store, lane: Lane) -> str:
     """Return the alarm id of a queue's only pending notification, or an empty string."""
     with store_errors("reading notifications"):
-        found = list(db[notifications.COLLECTION].find(lane.waiting, ["alarm_id"], limit=2))
-    return str(found[0]["alarm_id"]) if len(found) == 1 else ""
+        waiting = list(db[notifications.COLLECTION].find(lane.waiting, ["alarm_id"], limit=2))
+    return str(waiting[0]["alarm_id"]) if len(waiting) == 1 else ""
 
 
 def mark_one_sent(db: Store, claimed: ClaimedNotification, receipt: str) -> bool:

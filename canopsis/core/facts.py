@@ -107,10 +107,10 @@ def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = (
     """Return an entity's fields in the shape of an alarm, so that rule patterns can match it."""
     kind, first, second = names_in(entity_id)
     sources = [(first, second)] if kind == "connector" else [names_in(connector)[1:] for connector in connectors]
-    found: dict[str, Any] = {"entity_id": entity_id, "source_type": kind}
-    found |= {"connector": [source[0] for source in sources], "connector_name": [source[1] for source in sources]}
+    subject: dict[str, Any] = {"entity_id": entity_id, "source_type": kind}
+    subject |= {"connector": [source[0] for source in sources], "connector_name": [source[1] for source in sources]}
     names: Mapping[str, object] = {} if kind == "connector" else {"component": first, "resource": second}
-    return found | dict(names) | fields_of(known) | {BUSINESS_SERVICES: [*known.business_services]}
+    return subject | dict(names) | fields_of(known) | {BUSINESS_SERVICES: [*known.business_services]}
 
 
 def fields_of(known: KnownEntity) -> dict[str, Any]:

@@ -293,8 +293,8 @@ class HealthFacts:
 def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
     """Parse the stored engine processes, which have the form ``{name: {"queues": […], "partitions": N}}``."""
     return tuple(
-        Process(name, tuple(found.get("queues", ())), int(found.get("partitions", 0)))
-        for name, found in documents.items()
+        Process(name, tuple(document.get("queues", ())), int(document.get("partitions", 0)))
+        for name, document in documents.items()
     )
 
 
@@ -305,15 +305,15 @@ def program_of(instance: Mapping[str, Any]) -> str:
 
 
 def problems(facts: HealthFacts) -> tuple[Problem, ...]:
-    found = [*_of_servers(facts.servers), *_of_schema(*facts.schema), *_of_logins(facts.logins)]
+    all_problems = [*_of_servers(facts.servers), *_of_schema(*facts.schema), *_of_logins(facts.logins)]
     if facts.instances is not None:
-        found += [*_of_processes(facts), *_of_hosts(facts.instances), *_of_missing_engines(facts)]
+        all_problems += [*_of_processes(facts), *_of_hosts(facts.instances), *_of_missing_engines(facts)]
     if facts.queues is not None:
-        found += _of_queues(facts)
-    found += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
-    found += [*_of_destinations(facts.failing), *map(inactive_contact_warning, facts.inactive)]
-    found += [*_of_lost_failures(facts.lost), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
-    return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
+        all_problems += _of_queues(facts)
+    all_problems += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
+    all_problems += [*_of_destinations(facts.failing), *map(inactive_contact_warning, facts.inactive)]
+    all_problems += [*_of_lost_failures(facts.lost), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
+    return tuple(sorted(all_problems, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
 def not_ready_reasons(servers: Sequence[Server], entry: Queue | None, idle_for: float, grace: float) -> list[str]:
@@ -321,14 +321,14 @@ def not_ready_reasons(servers: Sequence[Server], entry: Queue | None, idle_for: 
 
     ``entry`` is the queue of incoming events (None if unknown), and ``idle_for`` its seconds without a consumer.
     """
-    found = [f"{server.name} away" for server in servers if server.error]
-    found += [f"{server.name} takes no messages" for server in servers if server.blocked and not server.error]
-    found += [f"{server.name} has no exchange {name}" for server in servers for name in server.missing]
+    reasons = [f"{server.name} away" for server in servers if server.error]
+    reasons += [f"{server.name} takes no messages" for server in servers if server.blocked and not server.error]
+    reasons += [f"{server.name} has no exchange {name}" for server in servers for name in server.missing]
     if entry is not None and entry.messages is None:
-        found.append("the queue of new events is missing")
+        reasons.append("the queue of new events is missing")
     elif entry is not None and idle_for > grace:
-        found.append("new events are not read by any process")
-    return found
+        reasons.append("new events are not read by any process")
+    return reasons
 
 
 def is_unread(queue: Queue) -> bool:

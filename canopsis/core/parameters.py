@@ -191,10 +191,10 @@ def seconds(description: str, low: float, high: float) -> Parameter:
     allowed = f"{low:g} to {high:g} seconds, or a time such as 90s, 15m, 1h30m or 2d"
 
     def read(value: str, _now: float) -> float:
-        found = durations.parse_duration(value, high)
-        if not low <= found <= high:
+        seconds = durations.parse_duration(value, high)
+        if not low <= seconds <= high:
             raise ValueError(value)
-        return found
+        return seconds
 
     pattern = f"^({_NUMBER.pattern}|{durations.PATTERN_WITH_UNITS})$"
     return Parameter(description, allowed, read, {"type": "string", "pattern": pattern})
@@ -203,17 +203,17 @@ def seconds(description: str, low: float, high: float) -> Parameter:
 def read_moment(value: str, now: float) -> float:
     """Parse epoch seconds, an ISO 8601 time or a relative time (``-15m``) into epoch seconds. Raises ValueError."""
     if _NUMBER.fullmatch(value):
-        found = float(value)
+        moment = float(value)
     elif value.startswith("-") and durations.has_unit(value[1:]):
-        found = now - durations.parse_duration(value[1:])
+        moment = now - durations.parse_duration(value[1:])
     else:
         date = parse_date(value)
         if date.tzinfo is None:
             raise ValueError(value)
-        found = date.timestamp()
-    if not 0 <= found <= LATEST:
+        moment = date.timestamp()
+    if not 0 <= moment <= LATEST:
         raise ValueError(value)
-    return found
+    return moment
 
 
 def _pick(known: Mapping[str, Any], value: str) -> Any:  # noqa: ANN401 - the values of ``known``

@@ -57,11 +57,11 @@ def push_contact_id(address: str) -> str:
 
 def check_endpoint(endpoint: str, services: Sequence[str]) -> None:
     """Raise InputError unless an endpoint is at one of these push services, or at a default one if there are none."""
-    found = _ENDPOINT.fullmatch(endpoint)
-    if found is None:
+    match = _ENDPOINT.fullmatch(endpoint)
+    if match is None:
         raise InputError("endpoint", "", "the https:// URL of a push subscription", problem="the value is not valid")
     allowed = services or DEFAULT_SERVICES
-    if not any(fnmatchcase(found[1], pattern) for pattern in allowed):
+    if not any(fnmatchcase(match[1], pattern) for pattern in allowed):
         problem = "{value} is not an allowed push service"
         advice = "Use another browser, or ask an admin to add it to push_services in the notification settings"
-        raise InputError("endpoint", found[1], ", ".join(allowed), problem=problem, advice=advice)
+        raise InputError("endpoint", match[1], ", ".join(allowed), problem=problem, advice=advice)

@@ -130,15 +130,15 @@ def to_input_error(error: msgspec.ValidationError, document: object, struct: typ
     field, extra = path.lstrip("."), _extra(struct, path)
     value = _value_at(document, STEPS.findall(path))
     if isinstance(value, list | dict) and (too_long := _TOO_MANY_ITEMS.fullmatch(what)):
-        found = InputError.over_limit(field, f"{len(value)} items", f"at most {too_long[1]}")
+        input_error = InputError.over_limit(field, f"{len(value)} items", f"at most {too_long[1]}")
     elif extra.get("allowed"):
-        found = InputError(field, value, str(extra["allowed"]))
+        input_error = InputError(field, value, str(extra["allowed"]))
     elif literals := choices(struct, path):
-        found = InputError.unknown(field, value, ", ".join(literals))
+        input_error = InputError.unknown(field, value, ", ".join(literals))
     else:
         advice = "Add this field" if field_error else advice_for(what)
-        found = InputError(field, value, what[:1].lower() + what[1:], advice=advice)
-    return found.at(field, mask=HIDDEN) if extra.get("secret") else found
+        input_error = InputError(field, value, what[:1].lower() + what[1:], advice=advice)
+    return input_error.at(field, mask=HIDDEN) if extra.get("secret") else input_error
 
 
 def advice_for(complaint: str) -> str:

@@ -56,7 +56,7 @@ def escape_controls(text: str) -> str:
 
     The escapes are those of JSON, so a JSON document keeps its meaning.
     """
-    return _TERMINAL_CONTROL.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+    return _TERMINAL_CONTROL.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
 def is_name(value: object) -> TypeGuard[str]:
@@ -81,8 +81,8 @@ def name_of(text: str) -> str:
     text = _trim(text) if len(text) <= _MAX_INPUT_LENGTH else ""
     if not text or has_control(text):
         return ""
-    found = unicodedata.normalize("NFC", replace_surrogates(text))
-    return found if len(found) <= MAX_NAME else ""
+    name = unicodedata.normalize("NFC", replace_surrogates(text))
+    return name if len(name) <= MAX_NAME else ""
 
 
 def shorten_name(text: str) -> str:

@@ -33,7 +33,7 @@ def find_leftovers(db: Store, record: DemoRecord) -> Leftovers:
     check_ids = {entity_id for entity_id in record.entity_ids if entity_id.startswith(_CHECK_PREFIXES)}
     labels = {entity_label(check_id) for check_id in check_ids}
     suggested = {_strip_hash(suggestion_id(kind, label, "")) for kind in get_args(SuggestionKind) for label in labels}
-    found = Leftovers(
+    leftovers = Leftovers(
         [], [rejection for rejection in suggestions.rejections(db) if _strip_hash(rejection) in suggested], []
     )
     for kind in kinds():
@@ -42,10 +42,10 @@ def find_leftovers(db: Store, record: DemoRecord) -> Leftovers:
             if (kind, item_id) in record.items or texts.isdisjoint(check_ids | labels):
                 continue
             if _strip_hash(item_id) in suggested and not _covers_more(item, texts - check_ids):
-                found.accepted.append((kind, item_id))
+                leftovers.accepted.append((kind, item_id))
             else:
-                found.own.append((kind, item_id))
-    return found
+                leftovers.own.append((kind, item_id))
+    return leftovers
 
 
 def _covers_more(item: dict[str, object], other_texts: Collection[str]) -> bool:

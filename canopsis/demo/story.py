@@ -102,13 +102,13 @@ def _random_alarms(now: float) -> list[Alarm]:
     count = _PROBLEMS_A_DAY * HISTORY_SECONDS // DAY
     starts = sorted(now - random.uniform(0, HISTORY_SECONDS) for _ in range(count))
 
-    found, busy_until = [], dict.fromkeys(checks, 0.0)
+    generated, busy_until = [], dict.fromkeys(checks, 0.0)
     for start, check in zip(starts, random.choices(checks, weights, k=count), strict=True):
         stop = start + min(6 * HOUR, MINUTE + random.lognormvariate(math.log(10 * MINUTE), 1.2))
         if start > busy_until[check] and stop + 2 * MINUTE < now:
             busy_until[check] = stop + 2 * MINUTE
-            found.append(alarm_of(check[0], [*_problem(*check, start, stop, random)]))
-    return found
+            generated.append(alarm_of(check[0], [*_problem(*check, start, stop, random)]))
+    return generated
 
 
 def _problem(host: Host, service: Service, start: float, stop: float, random: Random) -> Iterator[Document]:

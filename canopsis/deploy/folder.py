@@ -102,8 +102,8 @@ def _reject_colon(home: Path) -> None:
 
 def ssh_user_of(folder: Path) -> str:
     path = folder / VARIABLES
-    found = _LOGIN.search(path.read_text(encoding="utf-8")) if path.is_file() else None
-    return found[0].partition(": ")[2] if found else ""
+    match = _LOGIN.search(path.read_text(encoding="utf-8")) if path.is_file() else None
+    return match[0].partition(": ")[2] if match else ""
 
 
 def inventory_files(sample: Path) -> Iterator[tuple[Path, Path]]:

@@ -38,10 +38,10 @@ def find_home(package: Path = PACKAGE) -> Path:
 def find_program(name: str, environ: Mapping[str, str] = os.environ) -> str:
     """Find an Ansible program next to this Python interpreter or in PATH. Raises SiteError if it is missing."""
     beside = Path(sys.executable).parent / name
-    found = str(beside) if beside.is_file() else shutil.which(name, path=environ.get("PATH", ""))
-    if not found:
+    program = str(beside) if beside.is_file() else shutil.which(name, path=environ.get("PATH", ""))
+    if not program:
         raise SiteError(f"{name} was not found beside {sys.executable} or in PATH; {GET_ANSIBLE}")
-    return found
+    return program
 
 
 def locale_for(environ: Mapping[str, str]) -> dict[str, str]:
@@ -101,10 +101,10 @@ class Site:
 
     def inventory(self) -> Path:
         """Return the inventory path from ``ansible.cfg``. Raises ConfigError if it is not set."""
-        found = self.paths("inventory")
-        if not found:
+        inventories = self.paths("inventory")
+        if not inventories:
             raise ConfigError(f"{self.config}, [defaults]: inventory is missing; give --inventory")
-        return found[0]
+        return inventories[0]
 
     def environ(self) -> dict[str, str]:
         return {**os.environ, **locale_for(os.environ), "ANSIBLE_CONFIG": str(self.config)}

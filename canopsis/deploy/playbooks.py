@@ -28,8 +28,10 @@ class Playbook:
 
 
 def playbooks(home: Path) -> dict[str, Playbook]:
-    found = (Playbook(path.stem, path, read_description(path)) for path in sorted((home / "playbooks").glob("*.yml")))
-    return {playbook.verb: playbook for playbook in found}
+    available = (
+        Playbook(path.stem, path, read_description(path)) for path in sorted((home / "playbooks").glob("*.yml"))
+    )
+    return {playbook.verb: playbook for playbook in available}
 
 
 def read_description(path: Path) -> str:

@@ -192,7 +192,7 @@ def read(planner: Planner, vault: Vault, file: Path) -> dict[str, str]:
 
 def find_missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[str, list[str]]:
     """Map the name of each missing secret to the hosts that need it."""
-    found: dict[str, list[str]] = {}
+    missing: dict[str, list[str]] = {}
     for host in inventory.hosts():
         groups, variables = inventory.groups[host], inventory.variables[host]
         urls = [str(variables.get(f"canopsis_{kind}_url") or "") for kind in ("amqp", "mongodb")]
@@ -200,5 +200,5 @@ def find_missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[s
         declared = frozenset[str]().union(*(specs.secrets.get(group, frozenset()) for group in groups))
         for name in sorted((declared | set(planner.needed(groups, *urls))) - external):
             if not variables.get(name):
-                found.setdefault(name, []).append(host)
-    return dict(sorted(found.items()))
+                missing.setdefault(name, []).append(host)
+    return dict(sorted(missing.items()))

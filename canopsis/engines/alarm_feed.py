@@ -51,7 +51,7 @@ def current_alarms(
     to_read = changed.unknown | doubtful
     if not changed.is_complete:
         to_read |= changed.snapshots.keys()
-    found = [snapshot for name, snapshot in changed.snapshots.items() if snapshot["open"] and name not in to_read]
+    current = [snapshot for name, snapshot in changed.snapshots.items() if snapshot["open"] and name not in to_read]
     if to_read:
-        found += ctx.ask(alarms.open_with_fields, to_read, fields)
-    return to_read | changed.snapshots.keys(), found
+        current += ctx.ask(alarms.open_with_fields, to_read, fields)
+    return to_read | changed.snapshots.keys(), current

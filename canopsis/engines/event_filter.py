@@ -121,8 +121,8 @@ def _prefilter_of(filters: Filters) -> Prefilter | None:
     """
     if not filters.fields.intersection(FACTS):
         return None
-    found = Prefilter([rule.rule.pattern for rule in filters.rules], _ENTITY_FIELDS)
-    return None if found.other_fields.intersection(FACTS) else found
+    prefilter = Prefilter([rule.rule.pattern for rule in filters.rules], _ENTITY_FIELDS)
+    return None if prefilter.other_fields.intersection(FACTS) else prefilter
 
 
 def _record_decisions(verdict: FilterResult, envelope: Envelope) -> None:

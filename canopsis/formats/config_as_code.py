@@ -65,11 +65,11 @@ def _files(name: str) -> Iterator[str]:
         yield name
         return
     try:
-        found = sorted(path.iterdir())
+        paths = sorted(path.iterdir())
     except OSError as error:
         raise _unreadable(name, error) from None
     # Skip hidden files such as .gitlab-ci.yml, which belong to other tools.
-    for each in found:
+    for each in paths:
         if each.suffix.lower() in SUFFIXES and not each.name.startswith("."):
             yield from _files(str(each))
 

@@ -47,7 +47,7 @@ def _array_items(text: _JsonCursor, within: str) -> Iterator[JsonItem]:
 
 
 def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[JsonItem]:
-    line, found, has_list = text.line, {}, False
+    line, members, has_list = text.line, {}, False
     for _ in text.members("{", "}"):
         if text.peek() != '"':
             raise text.syntax_error("a name in double quotes")
@@ -57,9 +57,9 @@ def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[JsonIte
             has_list = True
             yield from _array_items(text, key)
         else:
-            found[key] = text.value()
+            members[key] = text.value()
     if not has_list:
-        yield JsonItem(line, found)
+        yield JsonItem(line, members)
 
 
 class _JsonCursor:
@@ -105,7 +105,7 @@ class _JsonCursor:
         self.peek()
         while True:
             try:
-                found, end = _DECODER.raw_decode(self._buffer, self._position)
+                decoded, end = _DECODER.raw_decode(self._buffer, self._position)
             except json.JSONDecodeError as error:
                 if len(self._buffer) - self._position > MAX_ITEM_CHARS or not self._read_chunk():
                     self._advance_to(error.pos)
@@ -118,14 +118,14 @@ class _JsonCursor:
                 may_continue = _UNFINISHED_NUMBER.fullmatch(self._buffer, end)
                 if not may_continue or not self._read_chunk():
                     self._advance_to(end)
-                    return found
+                    return decoded
 
     def syntax_error(self, allowed: str) -> InputError:
-        found = self._buffer[self._position : self._position + 20] or "the end of the file"
-        if found.startswith(("//", "/*", "#")):
+        excerpt = self._buffer[self._position : self._position + 20] or "the end of the file"
+        if excerpt.startswith(("//", "/*", "#")):
             allowed = "JSON, with comments only at the top of the file"
         problem = "{value} is not expected here"
-        return InputError(f"line {self.line}, column {self._column}", found, allowed, problem=problem)
+        return InputError(f"line {self.line}, column {self._column}", excerpt, allowed, problem=problem)
 
     def _advance_to(self, to: int) -> None:
         last = self._buffer.rfind("\n", self._position, to)

@@ -194,10 +194,10 @@ def is_totals_label(cell: str) -> bool:
 def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
     """Parse a CSV lookup table into ``{first cell: {column name: value}}``. Raises InputError."""
     allowed = "unique column names; the first column has the keys"
-    found: dict[str, dict[str, str]] = {}
+    by_key: dict[str, dict[str, str]] = {}
     for row in rows(lines, lambda names: len(names) > 1, allowed):
         key, *values = row.cells.values() or [""]
-        if row.problem or not key or key in found:
+        if row.problem or not key or key in by_key:
             why = row.problem or (f"the key {key} a second time" if key else "no key")
             problem = f"the row is not valid ({why})"
             raise InputError(f"CSV line {row.line}", why, "one row for each key", problem=problem)
@@ -206,5 +206,5 @@ def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
             problem = "{value} looks like a row of totals"
             advice = "Delete it, or write the table in YAML if this is a key"
             raise InputError(f"CSV line {row.line}", key, remedy, problem=problem, advice=advice)
-        found[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}
-    return found
+        by_key[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}
+    return by_key

@@ -53,12 +53,12 @@ def documents(text: str) -> Iterator[object]:
 
 def _json_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Build a dict from a JSON object and reject duplicate keys, which ``json`` would silently overwrite."""
-    found: dict[str, Any] = {}
+    members: dict[str, Any] = {}
     for key, value in pairs:
-        if key in found:
+        if key in members:
             raise yaml.YAMLError(f"the key {key} appears twice")
-        found[key] = value
-    return found
+        members[key] = value
+    return members
 
 
 def _kind_of(node: yaml.Node) -> str:
@@ -89,7 +89,7 @@ class _Reader:
         return self._cache[id(node)]
 
     def _mapping(self, node: yaml.Node) -> dict[str, Any]:
-        found: dict[str, Any] = {}
+        members: dict[str, Any] = {}
         merged: dict[str, Any] = {}
         for key, value in node.value:
             if not isinstance(key, yaml.ScalarNode):
@@ -99,12 +99,12 @@ class _Reader:
                     if not isinstance(child, yaml.MappingNode):
                         raise yaml.constructor.ConstructorError(None, None, "<< needs a mapping", child.start_mark)
                     merged = self.value(child) | merged
-            elif key.value in found:
+            elif key.value in members:
                 reason = f"the key {key.value} appears twice"
                 raise yaml.constructor.ConstructorError(None, None, reason, key.start_mark)
             else:
-                found[key.value] = self.value(value)
-        return merged | found
+                members[key.value] = self.value(value)
+        return merged | members
 
     def _scalar(self, node: yaml.ScalarNode) -> object:
         text: str = node.value

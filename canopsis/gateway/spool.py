@@ -32,11 +32,11 @@ class SpoolFile(NamedTuple):
 
 def waiting_files(folder: Path) -> list[SpoolFile]:
     """Return the files of a spool, the oldest first. Raises OSError."""
-    found = []
+    waiting = []
     for path in spool_files.list_files(folder, "[0-9]+"):
         with suppress(FileNotFoundError):  # A running gateway has just sent it.
-            found.append(SpoolFile(path, int(path.stem.partition("-")[2]), _on_disk(path.stat().st_size)))
-    return found
+            waiting.append(SpoolFile(path, int(path.stem.partition("-")[2]), _on_disk(path.stat().st_size)))
+    return waiting
 
 
 def _on_disk(size: int) -> int:
@@ -78,13 +78,13 @@ class MessageSpool:
         """
         with self._changed:
             self._changed.wait_for(lambda: self._files, timeout)
-            found: list[SpoolFile] = []
+            oldest_files: list[SpoolFile] = []
             for file in self._files:
                 max_messages, max_bytes = max_messages - file.messages, max_bytes - file.size
-                if found and min(max_messages, max_bytes) < 0:
+                if oldest_files and min(max_messages, max_bytes) < 0:
                     break
-                found.append(file)
-            return found
+                oldest_files.append(file)
+            return oldest_files
 
     def remove(self, files: Sequence[SpoolFile]) -> None:
         """Delete files from the front of the spool. ``files`` must be the result of ``oldest``, or a prefix of it."""

@@ -167,5 +167,5 @@ def _split_parameters(argument: str | None) -> tuple[str, str]:
 
     aiosmtpd rejects the parameters that it does not know, such as AUTH and NOTIFY. Only SIZE matters to the gateway.
     """
-    found = _PATH_AND_PARAMETERS.fullmatch(argument or "")
-    return (found[1], found[2]) if found else (argument or "", "")
+    match = _PATH_AND_PARAMETERS.fullmatch(argument or "")
+    return (match[1], match[2]) if match else (argument or "", "")

@@ -71,13 +71,13 @@ class HttpResponse:
 
     def at(self, *path: str | int) -> Any:  # noqa: ANN401 - JSON is anything
         """Return the value at a path of keys and indexes in the JSON body, or None if it is missing."""
-        found = self.json
+        value = self.json
         for step in path:
             try:
-                found = None if isinstance(found, str) else found[step]
+                value = None if isinstance(value, str) else value[step]
             except (LookupError, TypeError):
                 return None
-        return found
+        return value
 
     def accepted(self) -> Self:
         """Return this response if its status is 2xx. Otherwise raise DeliveryError, with whether and when to retry."""

@@ -98,14 +98,14 @@ class MailSettings(Settings, frozen=True):
         """Fill in the site's mail server, unless the settings have their own ``host``. Raises InputError."""
         if self.host:
             return self
-        found = lookup(mail_server.KIND.name, self.server or DEFAULT)
-        if found is None:
+        stored = lookup(mail_server.KIND.name, self.server or DEFAULT)
+        if stored is None:
             allowed = "the id of a mail server of the site: make it first (kind: mail-server), or give the rule a host"
             problem = "there is no mail server {value}"
             advice = "Create it first (kind: mail-server), or set host"
             raise InputError("settings.server", self.server or DEFAULT, allowed, problem=problem, advice=advice)
-        connection = {name: found[name] for name in _CONNECTION if name in found}
-        return structs.replace(self, sender=self.sender or found["sender"], **connection)
+        connection = {name: stored[name] for name in _CONNECTION if name in stored}
+        return structs.replace(self, sender=self.sender or stored["sender"], **connection)
 
 
 def deliver(message: Message, settings: MailSettings) -> Receipt:

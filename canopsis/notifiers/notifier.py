@@ -91,15 +91,15 @@ class ConfigurableKind:
         secret are then skipped, so validate again once ``restored`` has put the real value back.
         """
         try:
-            found = msgspec.convert(given, self.settings)
-            found.check()
+            parsed = msgspec.convert(given, self.settings)
+            parsed.check()
         except msgspec.ValidationError as error:
             raise self._invalid_setting(to_input_error(error, given, self.settings)) from None
         except InputError as error:
             is_masked_secret = masked and error.field in self._secrets() and given.get(error.field) == MASK
             if not is_masked_secret:
                 raise self._invalid_setting(error) from None
-        return found
+        return parsed
 
     def shown(self, given: Mapping[str, Any]) -> dict[str, Any]:
         """Return the settings with their secrets masked, for display."""
@@ -112,10 +112,10 @@ class ConfigurableKind:
     def restored(self, given: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         """Replace the masked secrets in submitted settings with their stored values."""
         shown, secrets = self.shown(stored), self._secrets()
-        found = dict(given)
+        merged = dict(given)
         for name in secrets.keys() & given.keys():
-            found[name] = unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
-        return found
+            merged[name] = unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
+        return merged
 
     def _invalid_setting(self, error: InputError) -> InputError:
         """Return the error under the path ``settings``. The value is masked if the setting is a secret."""
@@ -226,11 +226,11 @@ def notifiers() -> extensions.LoadedExtensions[Notifier]:
 
 def notifier_of(kind: str) -> Notifier:
     """Look up a notifier by its kind, such as ``mail``. Raises InputError."""
-    found = notifiers()
-    if kind in found.broken:
-        allowed = f"one that can be loaded ({found.broken[kind]})"
-        problem = f"{{value}} cannot be loaded ({found.broken[kind]})"
+    loaded = notifiers()
+    if kind in loaded.broken:
+        allowed = f"one that can be loaded ({loaded.broken[kind]})"
+        problem = f"{{value}} cannot be loaded ({loaded.broken[kind]})"
         raise InputError("notifier", kind, allowed, problem=problem, advice="Repair its package, or choose another")
-    if kind not in found.things:
-        raise InputError.unknown("notifier", kind, ", ".join(sorted(found.things)))
-    return found.things[kind]
+    if kind not in loaded.things:
+        raise InputError.unknown("notifier", kind, ", ".join(sorted(loaded.things)))
+    return loaded.things[kind]

@@ -52,8 +52,8 @@ def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
 
 def taken(answer: HttpResponse) -> HttpResponse:
     """Return a 2xx response, unless its body has a Slack or Teams error. Otherwise raise DeliveryError."""
-    if found := _FAILURE.search(answer.accepted().content[: 4 * MOST_SHOWN].decode("utf-8", "replace")):
-        code = found[1] or found[2] or ""
+    if match := _FAILURE.search(answer.accepted().content[: 4 * MOST_SHOWN].decode("utf-8", "replace")):
+        code = match[1] or match[2] or ""
         is_temporary = code in _TEMPORARY_FAILURES or (code.isdecimal() and is_later(int(code)))
         raise DeliveryError(answer.receipt, again=is_temporary)
     return answer

@@ -136,10 +136,10 @@ def _service(program: ProgramState) -> str:
 
 
 def _severity(problem: Facts) -> Severity:
-    found = problem.get("severity")
-    return found if found in ("warning", "starting", "down") else "degraded"
+    severity = problem.get("severity")
+    return severity if severity in ("warning", "starting", "down") else "degraded"
 
 
 def _number(queue: Facts, name: str) -> int:
-    found = queue.get(name)
-    return found if isinstance(found, int) else 0
+    value = queue.get(name)
+    return value if isinstance(value, int) else 0

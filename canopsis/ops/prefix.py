@@ -84,22 +84,22 @@ def become_owner(prefix: Prefix) -> None:
 def drop_to(uid: int) -> None:
     """Switch to user ``uid``, including its groups and home. Raises SiteError if the user does not exist."""
     try:
-        found = pwd.getpwuid(uid)
+        entry = pwd.getpwuid(uid)
     except KeyError:
         raise SiteError(f"user id {uid} has no account on this host: give the prefix to a user with chown -R") from None
-    os.initgroups(found.pw_name, found.pw_gid)
-    os.setgid(found.pw_gid)
+    os.initgroups(entry.pw_name, entry.pw_gid)
+    os.setgid(entry.pw_gid)
     os.setuid(uid)
-    os.environ.update(HOME=found.pw_dir, USER=found.pw_name, LOGNAME=found.pw_name)
+    os.environ.update(HOME=entry.pw_dir, USER=entry.pw_name, LOGNAME=entry.pw_name)
 
 
 def account(uid: int, prefix: Prefix) -> dict[str, str]:
     """Return HOME, USER and LOGNAME for ``uid``. An unknown user gets only HOME, set to the installation directory."""
     try:
-        found = pwd.getpwuid(uid)
+        entry = pwd.getpwuid(uid)
     except KeyError:
         return {"HOME": str(prefix.path)}
-    return {"HOME": found.pw_dir, "USER": found.pw_name, "LOGNAME": found.pw_name}
+    return {"HOME": entry.pw_dir, "USER": entry.pw_name, "LOGNAME": entry.pw_name}
 
 
 def current_user() -> str:

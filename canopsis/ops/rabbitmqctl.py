@@ -36,8 +36,8 @@ def list_queues(prefix: Prefix, *, long_timeout: bool = False) -> list[dict[str,
     if not is_installed(prefix):
         return []
     arguments = ("list_queues", "-p", virtual_host(prefix), *_COLUMNS, "--formatter", "json")
-    found = _query(prefix, "list the queues", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT)
-    return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
+    rows = _query(prefix, "list the queues", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT)
+    return [each for each in rows if isinstance(each, dict)] if isinstance(rows, list) else []
 
 
 def export_definitions(prefix: Prefix) -> dict[str, Any]:

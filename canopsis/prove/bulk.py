@@ -67,8 +67,8 @@ def build_request(call: Caller, wanted: BulkAction, entities: Mapping[int, str])
 def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) -> Sequence[Fields]:
     response = call("GET", f"{PREFIX}/{path}", query=query)
     response.require_success(f"GET {PREFIX}/{path}")
-    found: Sequence[Fields] = response.json()["data"]
-    return found
+    items: Sequence[Fields] = response.json()["data"]
+    return items
 
 
 def submit(call: Caller, asked: BulkRequest) -> str:

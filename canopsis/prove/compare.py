@@ -50,10 +50,10 @@ def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Field
     """Check that each accepted event appears in the entity's event log exactly once and unchanged."""
     sent = {str(event["event_id"]): event for event in events}
     # Ignore events that the site generates itself, when it resolves an alarm or ends a snooze.
-    found = Counter(str(event["_id"]) for event in logged if event.get("author") != SYSTEM)
-    lost = [f"{entity_id}: event {each} is not in the log" for each in sent if each not in found]
-    doubled = [f"{entity_id}: event {each} is in the log {n} times" for each, n in found.items() if n > 1]
-    wrong = [f"{entity_id}: event {each} in the log was never sent" for each in found if each not in sent]
+    counts = Counter(str(event["_id"]) for event in logged if event.get("author") != SYSTEM)
+    lost = [f"{entity_id}: event {each} is not in the log" for each in sent if each not in counts]
+    doubled = [f"{entity_id}: event {each} is in the log {n} times" for each, n in counts.items() if n > 1]
+    wrong = [f"{entity_id}: event {each} in the log was never sent" for each in counts if each not in sent]
     wrong += [
         text
         for event in logged
@@ -105,13 +105,13 @@ def check_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: fl
 def compare_alarms(entity_id: str, model: Entity, seen: Sequence[Alarm]) -> Differences:
     """Compare an entity's expected alarms with the observed ones, which must be sorted oldest first."""
     want, have = model.steps, Entity(tuple(seen)).steps
-    found = _missing_events(entity_id, want, have) + _surplus(entity_id, want, have)
-    if not found and _keys(want) != _keys(have):
-        found = Differences(disordered=1, texts=(f"{entity_id}: {_first_mismatch(want, have)}",), for_good=True)
-    if not found:
+    differences = _missing_events(entity_id, want, have) + _surplus(entity_id, want, have)
+    if not differences and _keys(want) != _keys(have):
+        differences = Differences(disordered=1, texts=(f"{entity_id}: {_first_mismatch(want, have)}",), for_good=True)
+    if not differences:
         texts = (*_different_steps(want, have), *_different_alarms(model.alarms, seen))
-        found = Differences(wrong=len(texts), texts=tuple(f"{entity_id}: {text}" for text in texts)[:_LIMIT])
-    return found
+        differences = Differences(wrong=len(texts), texts=tuple(f"{entity_id}: {text}" for text in texts)[:_LIMIT])
+    return differences
 
 
 _NumberedSteps = Sequence[tuple[int, Step]]

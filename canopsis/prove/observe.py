@@ -20,9 +20,9 @@ def alarms(api: Api, entity_id: str) -> list[Alarm]:
 
 
 def _fetch_alarm(api: Api, path: str) -> Alarm:
-    found = api.data("GET", path)[0]
-    has_more = any(step["type"] == "statecounter" for step in found["steps"])
-    return _alarm(found | ({"steps": list(parts(api, f"{path}/steps"))[::-1]} if has_more else {}))
+    alarm = api.data("GET", path)[0]
+    has_more = any(step["type"] == "statecounter" for step in alarm["steps"])
+    return _alarm(alarm | ({"steps": list(parts(api, f"{path}/steps"))[::-1]} if has_more else {}))
 
 
 def log(api: Api, entity_id: str) -> list[Fields]:

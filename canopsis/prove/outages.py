@@ -56,16 +56,16 @@ def tree_of(pid: int) -> list[int]:
     children: dict[int, list[int]] = {}
     for process in all_processes():
         children.setdefault(process.parent, []).append(process.pid)
-    found = [pid]
-    for each in found:
-        found += children.get(each, [])
-    return found
+    pids = [pid]
+    for each in pids:
+        pids += children.get(each, [])
+    return pids
 
 
 def pid_of(supervisor: Supervisor, program: str) -> int:
     """Return the pid of a supervisord program, or 0 if it is not running. Raises SiteError."""
-    found = supervisor.program(program)
-    return found.pid if found.state == RUNNING else 0
+    info = supervisor.program(program)
+    return info.pid if info.state == RUNNING else 0
 
 
 @dataclass

@@ -216,16 +216,16 @@ class Proof:
 
         def is_settled() -> bool:
             for index, script in list(left.items()):
-                found = self._compare_entity(api, script, accepted.get(index, []))
-                if found:
-                    return timer.is_permanent(index, found)
+                differences = self._compare_entity(api, script, accepted.get(index, []))
+                if differences:
+                    return timer.is_permanent(index, differences)
                 del left[index]
             return True
 
         until(is_settled, patience)
-        found = [self._compare_entity(api, script, accepted.get(index, [])) for index, script in left.items()]
-        found += [] if left else [bulk.check_task(api.call, asked) for asked in round_data.asked()]
-        return reduce(add, found, Differences())
+        differences = [self._compare_entity(api, script, accepted.get(index, [])) for index, script in left.items()]
+        differences += [] if left else [bulk.check_task(api.call, asked) for asked in round_data.asked()]
+        return reduce(add, differences, Differences())
 
     def _compare_entity(self, api: Api, script: Script, accepted: Sequence[Event]) -> Differences:
         name, delays = script.entity_id, self._site.delays
@@ -237,8 +237,8 @@ class Proof:
         if any(event["timestamp"] is None for event in events):
             # The model needs the timestamps of API-generated events, and some are not in the log yet.
             return compare.compare_log(name, events, logged)
-        found = compare.compare_entity(name, events, alarms, logged, delays)
-        return found + compare.check_snoozes(name, alarms, delays, time.time())
+        differences = compare.compare_entity(name, events, alarms, logged, delays)
+        return differences + compare.check_snoozes(name, alarms, delays, time.time())
 
 
 @contextmanager

@@ -106,20 +106,20 @@ class Sender:
     def act(self, wanted: BulkAction) -> None:
         """Send a bulk action for the currently open alarms, retrying until it is accepted. Raises SiteError."""
         entities = {script: self._scripts[script].entity_id for script in wanted.scripts}
-        found: list[BulkRequest] = []
+        requests: list[BulkRequest] = []
 
         def attempt() -> bool:
             try:
-                if not found:
-                    found.append(bulk.build_request(self._call, wanted, entities))
-                refused = found[0].ids and bulk.submit(self._call, found[0])
+                if not requests:
+                    requests.append(bulk.build_request(self._call, wanted, entities))
+                refused = requests[0].ids and bulk.submit(self._call, requests[0])
             except SiteError:
                 return False
             self.tally.refused += [refused] if refused else []
             return True
 
         self._retry(attempt, f"task {wanted.task_id}")
-        self._record_bulk(found[0])
+        self._record_bulk(requests[0])
 
     def _record_bulk(self, asked: BulkRequest) -> None:
         if asked.author:

@@ -114,9 +114,9 @@ class ChainSettings:
 
     def check(self, registry: Registry, broken: Mapping[str, str] | None = None) -> None:
         """Validate the chain and engine options. Raises ConfigError. ``broken`` has the load errors of extensions."""
-        found = faults(self.links(), registry, broken)
-        if found:
-            raise ConfigError("\n".join(f"{FILE}: {each}" for each in found))
+        chain_faults = faults(self.links(), registry, broken)
+        if chain_faults:
+            raise ConfigError("\n".join(f"{FILE}: {each}" for each in chain_faults))
         for engine in self.engines:
             registry[engine.name].check(registry[engine.name].read(engine.options))
 

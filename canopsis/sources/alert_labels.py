@@ -113,8 +113,8 @@ def _join_parts(*parts: str) -> str:
 
 def _host_of(value: str) -> str:
     """Remove the port from ``host:port``. Other values, such as URLs, are returned unchanged."""
-    found = _PORT.fullmatch(value)
-    return value if found is None else found[1] or found[2]
+    match = _PORT.fullmatch(value)
+    return value if match is None else match[1] or match[2]
 
 
 def _is_address(host: str) -> bool:

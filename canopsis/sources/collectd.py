@@ -130,11 +130,11 @@ def _words(line: str) -> list[str]:
     words: list[str] = []
     at = 0
     while at < len(line):
-        found = _WORD.match(line, at)
-        if found is None:
+        match = _WORD.match(line, at)
+        if match is None:
             raise InvalidEvent("PUTVAL", line[at:], f"words, or texts in double quotes; {_SYNTAX}")
-        words.append(found[2] if found[1] is None else _ESCAPED.sub(r"\1", found[1]))
-        at = found.end()
+        words.append(match[2] if match[1] is None else _ESCAPED.sub(r"\1", match[1]))
+        at = match.end()
     return words
 
 
@@ -180,11 +180,11 @@ def _value(text: str) -> Value:
 
 def _read_json(body: bytes, now: float) -> Iterator[tuple[str, ValueList | ConversionResult]]:
     try:
-        found = msgspec.json.decode(body)
+        decoded = msgspec.json.decode(body)
     except (msgspec.DecodeError, ValueError, RecursionError) as error:
         yield "", ConversionResult("", error=InvalidEvent("body", body, f"collectd's JSON ({error})"))
         return
-    for index, element in enumerate(found if isinstance(found, list) else [found]):
+    for index, element in enumerate(decoded if isinstance(decoded, list) else [decoded]):
         try:
             item = _json_list(element, now)
         except InvalidEvent as error:

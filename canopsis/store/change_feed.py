@@ -190,8 +190,8 @@ def read_oldest(
     decoder = msgspec.json.Decoder(list[kind])  # type: ignore[valid-type]
     items: list[T] = []
     done: list[Operation] = []
-    with store_errors("reading the change feed"), find_entries(db, topic, now) as found:
-        for entry in found:
+    with store_errors("reading the change feed"), find_entries(db, topic, now) as entries:
+        for entry in entries:
             batch = attempt(f"change feed entry {entry['_id']}", decoder.decode, entry.get("items", b""))
             items += if_skipped if batch is None else batch
             done.append(Delete(entry["_id"]))
@@ -254,5 +254,5 @@ def grouped_until(db: Store, *, with_pending_regroups: bool = True) -> float | N
     """Return the time of the oldest alarm change that grouping has yet to apply, or None. Raises StoreError."""
     topics = [GROUPING, _UNSETTLED] if with_pending_regroups else [GROUPING]
     with store_errors("reading the change feed"):
-        found = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])
-    return None if found is None else float(found["at"])
+        oldest = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])
+    return None if oldest is None else float(oldest["at"])

@@ -56,14 +56,14 @@ def _values(
         with_metric = [document["_id"]["e"] for document in db[metrics.NAMES].find({"_id": {"$in": keys}}, ["_id"])]
     if len(with_metric) > MAX_SERIES:
         raise NoValueError(f"{given.name} matches more than {MAX_SERIES} metrics; narrow its pattern")
-    found = []
+    values = []
     for entity_id in with_metric:
         if monotonic() > deadline:
             raise TimeoutError
         series = metrics.window(db, entity_id, given.metric, *span)
         if series is not None and series.points:
-            found.append(metrics.REDUCERS[given.aggregate](value for _, value in series.points))
-    return found
+            values.append(metrics.REDUCERS[given.aggregate](value for _, value in series.points))
+    return values
 
 
 def last_results(
@@ -71,8 +71,8 @@ def last_results(
 ) -> dict[str, ComputedValue]:
     wanted = {} if metric_ids is None else {"_id": {"$in": list(metric_ids)}}
     with store_errors("reading computed metrics"):
-        found = db[COLLECTION].find(wanted)
-        return decode_each("last result of", found, lambda document: msgspec.convert(document, ComputedValue), attempt)
+        cursor = db[COLLECTION].find(wanted)
+        return decode_each("last result of", cursor, lambda document: msgspec.convert(document, ComputedValue), attempt)
 
 
 def result_update(metric_id: str, result: ComputedValue) -> Operation:

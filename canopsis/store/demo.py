@@ -68,8 +68,8 @@ class DemoRecord(msgspec.Struct):
 
 def read_record(db: Store) -> DemoRecord | None:
     with store_errors("reading the demo"):
-        found = db[META].find_one({"_id": _ID})
-    return None if found is None else msgspec.convert(found, DemoRecord)
+        document = db[META].find_one({"_id": _ID})
+    return None if document is None else msgspec.convert(document, DemoRecord)
 
 
 def remember(db: Store, record: DemoRecord) -> None:

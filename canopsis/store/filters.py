@@ -83,7 +83,7 @@ class SubjectQuery(FactQuery, frozen=True):
         """
         every = [name_pattern({"tags": each}, literal=self.literal) for each in self.tag or ()]
         every += all_words(words, searched, literal=self.literal).get("$and", [])
-        found = name_pattern(names_of(self), literal=self.literal) | build_filter(
+        pattern = name_pattern(names_of(self), literal=self.literal) | build_filter(
             state=self.state, entity_id=self.entity_id
         )
-        return found | ({"$and": every} if every else {})
+        return pattern | ({"$and": every} if every else {})

@@ -100,5 +100,5 @@ def listing(db: Store, query: UnmatchedQuery) -> Page:
 
 def get(db: Store, pattern_id: str) -> Document | None:
     with store_errors("reading unmatched messages"):
-        found = db[COLLECTION].find_one({"_id": pattern_id})
-    return found and found | {"example": msgspec.json.decode(found["example"])}
+        document = db[COLLECTION].find_one({"_id": pattern_id})
+    return document and document | {"example": msgspec.json.decode(document["example"])}

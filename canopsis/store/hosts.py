@@ -154,9 +154,9 @@ def _active_alarms(db: Store, names: Sequence[str], scope: Scope | None) -> dict
     wanted = restrict_to_scope(_ALARMS, _ACTIVE | {"component": {"$in": list(names)}}, scope)
     fields = ["entity_id", "component", "resource", "state", "output", "maintenance"]
     with store_errors("reading alarms"):
-        found = list(db[alarms.COLLECTION].find(wanted, fields, hint="by_component"))
+        documents = list(db[alarms.COLLECTION].find(wanted, fields, hint="by_component"))
     by_host: dict[str, list[Document]] = {}
-    for alarm in sorted(found, key=lambda each: (-WEIGHTS[each["state"]], each["entity_id"])):
+    for alarm in sorted(documents, key=lambda each: (-WEIGHTS[each["state"]], each["entity_id"])):
         by_host.setdefault(alarm["component"], []).append(alarm)
     return by_host
 
@@ -179,7 +179,7 @@ def checks_of(db: Store, host: str, scope: Scope | None) -> list[tuple[Document,
     """
     wanted = restrict_to_scope(_HOSTS, {"component": host, "type": {"$ne": "connector"}} | PRESENT, scope)
     with store_errors("reading entities"):
-        found = list(db[entities.COLLECTION].find(wanted, {"habit": False, "imported": False}))
+        documents = list(db[entities.COLLECTION].find(wanted, {"habit": False, "imported": False}))
     active = {alarm["entity_id"]: alarm for alarm in _active_alarms(db, [host], scope).get(host, [])}
-    pairs = [(document, active.get(document["_id"], {})) for document in found]
+    pairs = [(document, active.get(document["_id"], {})) for document in documents]
     return sorted(pairs, key=lambda x: (x[0]["type"] != "component", -WEIGHTS[x[1].get("state", 0)], x[0]["name"]))

@@ -36,8 +36,8 @@ class KeyedAlert(msgspec.Struct, frozen=True):
 
 def get_all(db: Store, alert_ids: Collection[str]) -> dict[str, KeyedAlert]:
     with store_errors("reading alerts"):
-        found = list(db[COLLECTION].find({"_id": {"$in": list(alert_ids)}}))
-    return {document["_id"]: msgspec.json.decode(document["alert"], type=KeyedAlert) for document in found}
+        documents = list(db[COLLECTION].find({"_id": {"$in": list(alert_ids)}}))
+    return {document["_id"]: msgspec.json.decode(document["alert"], type=KeyedAlert) for document in documents}
 
 
 def put_all(db: Store, alerts: Mapping[str, KeyedAlert], now: float) -> None:

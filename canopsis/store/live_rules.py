@@ -72,13 +72,13 @@ class LiveRules(Generic[R, A]):
         name, tables = self._kind.name, table.KIND.name
         kinds = (name, tables) if self._kind.uses_tables else (name,)
         since = [asking.now - _EXPIRY_GRACE] if self._kind.expires else []
-        found = asking.ask(rules.read_if_changed, kinds, self._versions, *since)
-        if found is not None:
-            before = self._rules if found.versions.get(tables) == self._versions.get(tables) else None
+        changed = asking.ask(rules.read_if_changed, kinds, self._versions, *since)
+        if changed is not None:
+            before = self._rules if changed.versions.get(tables) == self._versions.get(tables) else None
             self._rules = build_rule_set(
-                self._kind, found.of_kind[name], table.tables_of(found.of_kind.get(tables, ())), before
+                self._kind, changed.of_kind[name], table.tables_of(changed.of_kind.get(tables, ())), before
             )
-            self._versions = dict(found.versions)
+            self._versions = dict(changed.versions)
             _LOG.info("%s: %s rules are in force", name, len(self._rules.rules))
             for error in self._rules.refused:
                 _LOG.warning("%s: left out: %s", name, error)
@@ -109,12 +109,12 @@ class LiveDeclared:
     def current(self, asking: StoreAccess, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
         """Return the cached objects by kind and id. With ``fresh``, check for changes first. Raises StoreError."""
         if fresh or not 0 <= asking.now - self._looked < POLL_SECONDS:
-            found = asking.ask(rules.read_if_changed, tuple(self._kinds), self._versions)
-            if found is not None:
+            changed = asking.ask(rules.read_if_changed, tuple(self._kinds), self._versions)
+            if changed is not None:
                 self._found = {
-                    name: dict(parse_usable(kind, found.of_kind[name])) for name, kind in self._kinds.items()
+                    name: dict(parse_usable(kind, changed.of_kind[name])) for name, kind in self._kinds.items()
                 }
-                self._versions = dict(found.versions)
+                self._versions = dict(changed.versions)
             self._looked = asking.now
         return self._found
 
@@ -123,8 +123,8 @@ def parse_usable(kind: ConfigKind[Any], documents: Sequence[object]) -> Iterator
     """Yield the id and the object of each document. One that this release cannot use is logged and left out."""
     for document in documents:
         try:
-            found = parse(kind.struct, document)
+            parsed = parse(kind.struct, document)
         except InvalidRule as error:
             _LOG.warning("%s: left out: %s", kind.name, error)
         else:
-            yield found.id, found
+            yield parsed.id, parsed

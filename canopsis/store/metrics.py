@@ -97,10 +97,10 @@ def names(db: Store, query: MetricQuery) -> Page:
 def names_after(db: Store, after: Document | None, limit: int) -> list[Document]:
     """Return a page of known metrics, each as ``{e: entity id, m: metric name}``, in id order. Raises StoreError."""
     with store_errors("reading metrics"):
-        found = db[NAMES].find(
+        cursor = db[NAMES].find(
             {"_id": {"$gt": after}} if after else {}, ["_id"], sort=[("_id", ASCENDING)], limit=limit
         )
-        return [document["_id"] for document in found]
+        return [document["_id"] for document in cursor]
 
 
 def without_values(db: Store, name_ids: Sequence[Document], since: float, now: float) -> list[Document]:
@@ -223,13 +223,13 @@ def _points(db: Store, span: _Span, weigh: SizeCheck) -> Iterator[Point]:
 
 def _recent_points(db: Store, span: _Span, done: int, weigh: SizeCheck) -> list[_StoredPoint]:
     """Return the points in the event log that have not been copied to hourly documents yet."""
-    found: dict[int, float] = {}
+    by_time: dict[int, float] = {}
     for segment in event_log.entity_values_after(db, span.entity_id, span.since / 1000, span.until / 1000, done):
         for moment, value in segments.values(segment, span.entity_id, span.metric):
             if span.since <= moment < span.until:
-                found[moment] = value
-    weigh(_POINT_BYTES * len(found))
-    return [_StoredPoint(moment, False, found[moment]) for moment in sorted(found)]
+                by_time[moment] = value
+    weigh(_POINT_BYTES * len(by_time))
+    return [_StoredPoint(moment, False, by_time[moment]) for moment in sorted(by_time)]
 
 
 def _hourly_points(db: Store, span: _Span, weigh: SizeCheck) -> Iterator[_StoredPoint]:
@@ -243,8 +243,8 @@ def _hourly_points(db: Store, span: _Span, weigh: SizeCheck) -> Iterator[_Stored
         if size > weighed:
             weigh(size - weighed)
             weighed = size
-        found = bson.decode(document.raw)
-        hour, points = found["_id"]["h"], found["p"]
+        decoded = bson.decode(document.raw)
+        hour, points = decoded["_id"]["h"], decoded["p"]
         for offset in sorted(map(int, points)):
             if span.since <= hour + offset < span.until:
                 yield _StoredPoint(hour + offset, True, points[str(offset)])

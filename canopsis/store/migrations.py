@@ -198,22 +198,22 @@ def ensure(
 def _check_version(db: Store) -> None:
     if has_unfinished_restore(db):
         raise SiteError(f"a restore of the database {db.name} has not finished: wait for it, or run it again")
-    found = version(db)
-    if found > VERSION:
+    stored_version = version(db)
+    if stored_version > VERSION:
         raise SiteError(
-            f"the database {db.name} has version {found}, this release knows {VERSION}: "
+            f"the database {db.name} has version {stored_version}, this release knows {VERSION}: "
             "install the newer release, or restore a backup made before it"
         )
 
 
 def _run_steps(db: Store) -> list[str]:
-    found = version(db)
+    stored_version = version(db)
     changes = []
     for number, what, step in STEPS:
-        if found and number > found:
+        if stored_version and number > stored_version:
             step(db)
             changes.append(f"step {number}: {what}")
-    if found != VERSION:
+    if stored_version != VERSION:
         db[META].update_one({"_id": "schema"}, {"$set": {"version": VERSION}}, upsert=True)
         changes.append(f"version {VERSION}")
     return changes
@@ -239,16 +239,16 @@ def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
 
 def _ensure_index(db: Store, collection: str, wanted: Document, existing: Mapping[str, Any]) -> list[str]:
     name = wanted["name"]
-    found = existing.get(name)
+    present = existing.get(name)
     label = f"index {collection}.{name}"
-    if found is not None and dict(found["key"]) != dict(wanted["key"]):
+    if present is not None and dict(present["key"]) != dict(wanted["key"]):
         indexes.drop(db, collection, [name])
-        found = None
-    if found is None:
+        present = None
+    if present is None:
         indexes.build(db, collection, [wanted])
         return [label]
     seconds = wanted.get("expireAfterSeconds")
-    if found.get("expireAfterSeconds") != seconds:
+    if present.get("expireAfterSeconds") != seconds:
         db.command("collMod", collection, index={"name": name, "expireAfterSeconds": seconds})
         return [f"{label} keeps {seconds} s"]
     return []

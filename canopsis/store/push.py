@@ -18,8 +18,8 @@ _CURRENT_KEY = {"_id": "current"}
 
 def list_devices(db: Store, user: str) -> list[Device]:
     with store_errors("reading push devices"):
-        found = db[COLLECTION].find_one({"_id": user})
-    return msgspec.convert(found["devices"], list[Device]) if found else []
+        document = db[COLLECTION].find_one({"_id": user})
+    return msgspec.convert(document["devices"], list[Device]) if document else []
 
 
 def find_users_with_devices(db: Store) -> set[str]:

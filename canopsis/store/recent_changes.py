@@ -72,9 +72,9 @@ def of_alarm(
     if not entity_ids:
         return []
     periods = [build_filter(entity_id=entity_ids, t=window(*period)) for period in related_periods(alarm)]
-    found = _find(db, {"$or": periods}, MAX_PER_ALARM)
+    changes = _find(db, {"$or": periods}, MAX_PER_ALARM)
     # One deployment may name both a host and its business service. Show it once.
-    return list({(change.t, change.summary): change for change in found}.values())
+    return list({(change.t, change.summary): change for change in changes}.values())
 
 
 def of_entities(
@@ -86,8 +86,8 @@ def of_entities(
 
 def _find(db: Store, wanted: Condition, limit: int) -> list[RecentChange]:
     with store_errors("reading changes"):
-        found = db[COLLECTION].find(wanted, sort=[("t", DESCENDING), ("_id", DESCENDING)], limit=limit)
-        return [msgspec.convert(change, RecentChange) for change in found]
+        cursor = db[COLLECTION].find(wanted, sort=[("t", DESCENDING), ("_id", DESCENDING)], limit=limit)
+        return [msgspec.convert(change, RecentChange) for change in cursor]
 
 
 def add(db: Store, changes: Sequence[RecentChange]) -> None:

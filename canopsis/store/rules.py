@@ -124,16 +124,18 @@ def read_if_changed(db: Store, kinds: Collection[str], known: Mapping[str, int],
     Rules that expired before the Unix time ``since`` are omitted.
     """
     with store_errors("reading rules"):
-        found = dict.fromkeys(kinds, 0)
-        found |= {document["_id"]: document["version"] for document in db[VERSIONS].find({"_id": {"$in": list(kinds)}})}
-        if found == known:
+        current_versions = dict.fromkeys(kinds, 0)
+        current_versions |= {
+            document["_id"]: document["version"] for document in db[VERSIONS].find({"_id": {"$in": list(kinds)}})
+        }
+        if current_versions == known:
             return None
         # Read the rules after the version, so that a concurrent change is loaded twice rather than missed.
         of_kind: dict[str, list[Document]] = {name: [] for name in kinds}
         wanted = {"kind": {"$in": list(kinds)}, "ends": {"$not": {"$lt": since}}}
         for document in db[COLLECTION].find(wanted, {"kind": True, "rule": True}):
             of_kind[document["kind"]].append(document["rule"])
-    return Rules(found, of_kind)
+    return Rules(current_versions, of_kind)
 
 
 def listing(db: Store, kind: str, query: RuleQuery, only_ids: Collection[str] | None = None) -> Page:
@@ -156,22 +158,22 @@ def page_of(db: Store, listed: Listing, condition: Document, paging: Paging) -> 
 def get(db: Store, kind: str, rule_id: str) -> Document | None:
     """Return a rule with its match counters, or None. Raises StoreError."""
     with store_errors("reading a rule"):
-        found = db[COLLECTION].find_one({"_id": _key(kind, rule_id)})
-        return None if found is None else _to_api(found, db[COUNTS].find_one({"_id": found["_id"]}))
+        document = db[COLLECTION].find_one({"_id": _key(kind, rule_id)})
+        return None if document is None else _to_api(document, db[COUNTS].find_one({"_id": document["_id"]}))
 
 
 def get_all(db: Store, kind: str, rule_ids: Collection[str]) -> dict[str, Document]:
     """Return the stored rules among ``rule_ids``, by id, without their counters. Raises StoreError."""
     with store_errors("reading rules"):
-        found = db[COLLECTION].find(_id_filter(kind, rule_ids))
-        return {document["id"]: _to_api(document, None) for document in found}
+        cursor = db[COLLECTION].find(_id_filter(kind, rule_ids))
+        return {document["id"]: _to_api(document, None) for document in cursor}
 
 
 def saved_times(db: Store, kind: str) -> dict[str, float]:
     """Return the Unix time at which each rule of ``kind`` was last saved, by id. Raises StoreError."""
     with store_errors("reading rules"):
-        found = db[COLLECTION].find({"kind": kind}, ["id", "updated"])
-        return {document["id"]: document["updated"].timestamp() for document in found}
+        cursor = db[COLLECTION].find({"kind": kind}, ["id", "updated"])
+        return {document["id"]: document["updated"].timestamp() for document in cursor}
 
 
 def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> dict[str, Document]:
@@ -181,8 +183,8 @@ def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> 
     """
     with store_errors("reading rules"):
         wanted = {"kind": kind, "ends": {"$not": {"$lt": since}}}
-        found = {document["id"]: _to_api(document, None) for document in db[COLLECTION].find(wanted)}
-    return found | get_all(db, kind, [each for each in named if each not in found])
+        by_id = {document["id"]: _to_api(document, None) for document in db[COLLECTION].find(wanted)}
+    return by_id | get_all(db, kind, [each for each in named if each not in by_id])
 
 
 def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> None:
@@ -310,11 +312,11 @@ def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
     condition: Document = {"_id": key} if rev is None else {"_id": key, "rev": rev}
 
     def remove(session: ClientSession) -> Document | None:
-        found = db[COLLECTION].find_one_and_delete(condition, session=session)
-        if found is not None:
+        removed = db[COLLECTION].find_one_and_delete(condition, session=session)
+        if removed is not None:
             db[COUNTS].delete_one({"_id": key}, session=session)
-            _keep_past(db, [found], datetime.now(UTC), session)
-        return found
+            _keep_past(db, [removed], datetime.now(UTC), session)
+        return removed
 
     return _write_versioned(db, kind, remove) is not None
 
@@ -478,8 +480,8 @@ def mark_unusable(db: Store) -> list[str]:
 
 def _describe_ambiguity(stored: Document) -> str:
     kind = known_kinds()[stored["kind"]]
-    found = first_ambiguity(kind, parse(kind.struct, stored["rule"]))
-    return "" if found is None else describe_ambiguity(found)
+    ambiguity = first_ambiguity(kind, parse(kind.struct, stored["rule"]))
+    return "" if ambiguity is None else describe_ambiguity(ambiguity)
 
 
 def _why_unusable(stored: Document) -> str:
@@ -514,9 +516,9 @@ def migrate_filter_rules(db: Store) -> None:
     The old collection is kept, because engines of the previous release use it until they are restarted.
     """
     with store_errors("reading the rules of an earlier release"):
-        found = list(db[_LEGACY_COLLECTION].find().sort([("priority", ASCENDING), ("_id", ASCENDING)]))
+        old_rules = list(db[_LEGACY_COLLECTION].find().sort([("priority", ASCENDING), ("_id", ASCENDING)]))
     by_id: dict[str, Document] = {}
-    for old in found:
+    for old in old_rules:
         by_id[_id_of(old, by_id)] = old
     for priority, rule_id in _in_order(by_id):
         rule = _convert_legacy_rule(by_id[rule_id]) | {"id": rule_id, "priority": priority}
@@ -548,8 +550,8 @@ def _in_order(by_id: Mapping[str, Document]) -> list[tuple[int, str]]:
 
 
 def _priority(old: Document) -> int:
-    found = old.get("priority")
-    return int(found) if isinstance(found, (int, float)) else 0
+    priority = old.get("priority")
+    return int(priority) if isinstance(priority, (int, float)) else 0
 
 
 def _convert_legacy_rule(old: Document) -> Document:

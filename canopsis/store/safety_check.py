@@ -117,7 +117,7 @@ def find_candidates(db: Store, now: float) -> list[Candidate]:
     wanted |= {"$or": [dict.fromkeys(alarms.HANDLED_BY), has_stuck_timer], "tags": {"$ne": TEST_TAG}}
     fields = {"entity_id": True, "created": True, "cause_id": "$cause.alarm_id", **dict.fromkeys(_ALERT_FIELDS, True)}
     with store_errors("reading alarms"):
-        found = db[alarms.COLLECTION].find(wanted, fields, hint="by_state_and_created", batch_size=_BATCH_SIZE)
+        cursor = db[alarms.COLLECTION].find(wanted, fields, hint="by_state_and_created", batch_size=_BATCH_SIZE)
         return [
             Candidate(
                 document["_id"],
@@ -126,7 +126,7 @@ def find_candidates(db: Store, now: float) -> list[Candidate]:
                 str(document.get("cause_id") or ""),
                 _alerts_needing_page(document),
             )
-            for document in found
+            for document in cursor
         ]
 
 
@@ -176,9 +176,9 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> LastDeliveri
 
 def read_stored_alarms(db: Store, attempt: Attempt = skip_nothing) -> dict[str, StoredAlarm]:
     with store_errors("reading the safety check"):
-        found = db[COLLECTION].find(batch_size=_BATCH_SIZE)
+        cursor = db[COLLECTION].find(batch_size=_BATCH_SIZE)
         return decode_each(
-            "safety check entry", found, lambda document: msgspec.convert(document, StoredAlarm), attempt
+            "safety check entry", cursor, lambda document: msgspec.convert(document, StoredAlarm), attempt
         )
 
 

@@ -18,8 +18,8 @@ RESTORE = "restore"
 def version(db: Store) -> int:
     """Return the database's schema version, or 0 if it was never initialised. Raises StoreError."""
     with store_errors("reading the version"):
-        found = db[META].find_one({"_id": "schema"})
-    return int(found["version"]) if found else 0
+        document = db[META].find_one({"_id": "schema"})
+    return int(document["version"]) if document else 0
 
 
 def has_unfinished_restore(db: Store) -> bool:

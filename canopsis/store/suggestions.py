@@ -47,8 +47,8 @@ def read_past_alarms(db: Store, since: float, now: float, fields: Collection[str
     with store_errors("reading alarms"):
         cursor = db[alarms.COLLECTION].find(wanted, shown, batch_size=_BATCH_SIZE)
         newest = cursor.sort("created", DESCENDING).limit(MAX_ALARMS)
-        found = [past_alarm(document, pages.get(document["_id"], 0), now) for document in newest]
-    return AlarmPast(found, found[-1].opened if len(found) == MAX_ALARMS else since)
+        past_alarms = [past_alarm(document, pages.get(document["_id"], 0), now) for document in newest]
+    return AlarmPast(past_alarms, past_alarms[-1].opened if len(past_alarms) == MAX_ALARMS else since)
 
 
 def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
@@ -62,10 +62,10 @@ def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
     """Map each host name to the names of its parent hosts. Unknown hosts are left out. Raises StoreError."""
-    found = entities.by_ids(db, [id_of(host) for host in hosts])
+    by_id = entities.by_ids(db, [id_of(host) for host in hosts])
     return {
         names_in(entity_id)[1]: [names_in(parent)[1] for parent in entity.get("parents", ())]
-        for entity_id, entity in found.items()
+        for entity_id, entity in by_id.items()
         if not entity.get("deleted")
     }
 

@@ -19,8 +19,8 @@ INDEXES = (IndexModel([("updated", ASCENDING)], name="expiry", expireAfterSecond
 def get_all(db: Store, keys: Collection[str]) -> dict[str, tuple[float, float]]:
     """Return a device's uptime in seconds and the Unix time of its SNMP trap, per stored key. Raises StoreError."""
     with store_errors("reading uptimes"):
-        found = db[COLLECTION].find({"_id": {"$in": list(keys)}})
-        return {document["_id"]: (document["uptime"], document["received"]) for document in found}
+        cursor = db[COLLECTION].find({"_id": {"$in": list(keys)}})
+        return {document["_id"]: (document["uptime"], document["received"]) for document in cursor}
 
 
 def put_all(db: Store, uptimes: Mapping[str, tuple[float, float]], now: float) -> None:

@@ -69,8 +69,8 @@ def listing(db: Store, query: ViewQuery, user: str) -> Page:
 def get(db: Store, view_id: str, user: str) -> Document | None:
     """Return a saved view, or None if it does not exist or is private to another user. Raises StoreError."""
     with store_errors("reading views"):
-        found = db[COLLECTION].find_one({"_id": view_id} | _visible_to(user))
-    return _to_api(found) if found else None
+        document = db[COLLECTION].find_one({"_id": view_id} | _visible_to(user))
+    return _to_api(document) if document else None
 
 
 def read_shared(db: Store) -> dict[str, Document]:

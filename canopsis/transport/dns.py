@@ -14,10 +14,10 @@ def addresses(host: str, timeout: float | None) -> list[str]:
 
     IPv4 is tried first, so that a lost IPv6 response causes no delay.
     """
-    found: queue.SimpleQueue[LookupResult] = queue.SimpleQueue()
-    threading.Thread(target=lambda: found.put(_look_up(host)), name="amqp-name", daemon=True).start()
+    results: queue.SimpleQueue[LookupResult] = queue.SimpleQueue()
+    threading.Thread(target=lambda: results.put(_look_up(host)), name="amqp-name", daemon=True).start()
     try:
-        result = found.get(timeout=timeout)
+        result = results.get(timeout=timeout)
     except queue.Empty:
         raise TimeoutError(f"the name {host} was not resolved within {timeout:g} s") from None
     if isinstance(result, OSError):

@@ -66,24 +66,24 @@ def _span(data: bytes, at: int) -> tuple[int, int]:
 
 
 def _table(data: bytes, at: int, end: int, depth: int) -> dict[str, object]:
-    found: dict[str, object] = {}
+    table: dict[str, object] = {}
     while at < end:
         name_end = at + 1 + data[at]
         if name_end >= end:
-            found[UNREADABLE] = _describe_invalid(data, at, end)
+            table[UNREADABLE] = _describe_invalid(data, at, end)
             break
         name = text_of(data[at + 1 : name_end])
         value, at = _item(data, name_end, end, depth)
-        found[UNREADABLE if at > end else name] = value
-    return found
+        table[UNREADABLE if at > end else name] = value
+    return table
 
 
 def _array(data: bytes, at: int, end: int, depth: int) -> list[object]:
-    found: list[object] = []
+    items: list[object] = []
     while at < end:
         value, at = _item(data, at, end, depth)
-        found.append(value)
-    return found
+        items.append(value)
+    return items
 
 
 def _item(data: bytes, at: int, end: int, depth: int) -> _Read:

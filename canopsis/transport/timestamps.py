@@ -49,9 +49,9 @@ def echo(connection: Connection) -> Mapping[str, object]:
         channel.queue_declare(queue, exclusive=True, auto_delete=True)
         channel.confirm_select()
         channel.basic_publish_confirm(amqp.Message(b"", application_headers={STAMP: _FORGED}), "", queue)
-        found = channel.basic_get(queue, no_ack=True)
+        echoed = channel.basic_get(queue, no_ack=True)
         channel.close()
-    return {} if found is None else dict(found.headers)
+    return {} if echoed is None else dict(echoed.headers)
 
 
 def timestamp_was_replaced(headers: Mapping[str, object]) -> bool:

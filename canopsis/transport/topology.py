@@ -143,8 +143,8 @@ def depth(connection: Connection, queue: str) -> int | None:
 
     RabbitMQ reports 0 for a quorum queue whose leader does not respond within 250 ms.
     """
-    found = inspect(connection, queue)
-    return found[0] if found else None
+    counts = inspect(connection, queue)
+    return counts[0] if counts else None
 
 
 def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
@@ -155,8 +155,8 @@ def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
     channel = connection.channel()
     with connection.errors(f"cannot inspect {queue}"):
         try:
-            found = channel.queue_declare(queue, passive=True)
-            return int(found.message_count), int(found.consumer_count)
+            declared = channel.queue_declare(queue, passive=True)
+            return int(declared.message_count), int(declared.consumer_count)
         except NotFound:
             return None
         finally:

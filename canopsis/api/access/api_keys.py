@@ -129,12 +129,12 @@ def _create(call: Call, name: str, requested: OwnKeyRequest) -> Response:
 def _revoke(call: Call, name: str) -> Response:
     key_id = call.path["key_id"]
     user = call.ask(users.get, name)
-    found = next((key for key in user.authkeys if key.id == key_id), None) if user else None
-    if found is None:
+    api_key = next((key for key in user.authkeys if key.id == key_id), None) if user else None
+    if api_key is None:
         detail = f"{name} has no key {key_id}; check the id in the user's list of keys"
         raise RequestError(404, detail, {"field": "key_id", "value": key_id})
     call.ask(users.change, name, lambda old: old and old.without_key(key_id))
-    call.changes["before"] = accounts.key_facts(name, found)
+    call.changes["before"] = accounts.key_facts(name, api_key)
     return one(Deleted(key_id))
 
 

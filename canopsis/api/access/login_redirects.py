@@ -44,13 +44,13 @@ class LoginMethodInfo(msgspec.Struct):
 
 @resource.get("/login", "List the login methods.", role=None, answer=LoginMethodInfo, paged=True)
 def list_login_methods(call: Call) -> Response:
-    found = []
+    methods = []
     for login in call.site.login_methods.logins:
         if isinstance(login, PasswordChecker):
-            found.append(LoginMethodInfo(login.source, "password", f"{PREFIX}/login"))
+            methods.append(LoginMethodInfo(login.source, "password", f"{PREFIX}/login"))
         else:
-            found.append(LoginMethodInfo(login.source, "redirect", f"{PREFIX}/login/{login.source}"))
-    return many(found)
+            methods.append(LoginMethodInfo(login.source, "redirect", f"{PREFIX}/login/{login.source}"))
+    return many(methods)
 
 
 def _read_path(value: str, _now: float) -> str:

@@ -95,12 +95,12 @@ def _page(call: Call, query: SessionQuery) -> Response:
 
 def _end(call: Call, user: str | None) -> Response:
     key = call.path["session_id"]
-    found = call.ask(sessions.find, key)
-    if found is None or user not in (None, found["user"]):
+    session = call.ask(sessions.find, key)
+    if session is None or user not in (None, session["user"]):
         detail = f"there is no session {key}; it may have ended, so list the sessions again"
         raise RequestError(404, detail, {"field": "session_id", "value": key})
     call.ask(sessions.delete, key)
-    call.changes["before"] = {"user": found["user"], "created": found["created"]}
+    call.changes["before"] = {"user": session["user"], "created": session["created"]}
     return one(Deleted(key))
 
 

@@ -69,8 +69,8 @@ class ShownUser(msgspec.Struct, kw_only=True):
 
 def _parse_user(sent: Mapping[str, Any]) -> Account:
     """Parse a submitted user account and replace its password with a hash. Raises InputError."""
-    found = read_struct(sent, Account)
-    return msgspec.structs.replace(found, password=hash_password(found.password)) if found.password else found
+    account = read_struct(sent, Account)
+    return msgspec.structs.replace(account, password=hash_password(account.password)) if account.password else account
 
 
 def _editable_fields(shown: Document) -> Document:

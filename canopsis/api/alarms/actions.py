@@ -74,11 +74,11 @@ def parameters_of(action: EventType) -> type[ActionBody]:
     for name, own in action.fields.items():
         kind: Any = Annotated[known[name].type, _meta(known[name].type, own.help, dict(own.schema))]
         fields.append((name, kind) if name in action.required else (name, kind, known[name].default))
-    found = msgspec.defstruct(
+    parameters = msgspec.defstruct(
         action.struct.__name__, fields, bases=(base,), forbid_unknown_fields=True, kw_only=True, module=__name__
     )
-    found.__doc__ = action.summary
-    return found  # type: ignore[return-value]
+    parameters.__doc__ = action.summary
+    return parameters  # type: ignore[return-value]
 
 
 def _meta(kind: object, description: str, schema: dict[str, Any]) -> Meta:

@@ -188,11 +188,11 @@ def _may_see(call: Call, task: Document) -> bool:
 
 
 def _show(call: Call) -> Response:
-    found = TASK.find(call)
-    if not _may_see(call, found):
-        detail = f"you have no task {found['_id']}; check the task_id that the bulk action returned"
-        raise RequestError(404, detail, {"field": "task_id", "value": found["_id"]})
-    return one(_task_progress(call, found))
+    task = TASK.find(call)
+    if not _may_see(call, task):
+        detail = f"you have no task {task['_id']}; check the task_id that the bulk action returned"
+        raise RequestError(404, detail, {"field": "task_id", "value": task["_id"]})
+    return one(_task_progress(call, task))
 
 
 def _selected_ids(call: Call, given: BulkAction) -> Sequence[str]:
@@ -210,10 +210,10 @@ def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection)
     known = {
         summary.id: summary for summary in call.ask(alarms.summaries_by_ids, ids) if call.reaches(summary.entity_id)
     }
-    found = members.expand_with_followers(
+    expanded = members.expand_with_followers(
         call, [known[alarm_id] for alarm_id in ids if alarm_id in known], rejection_reason
     )
-    return [alarm.id for alarm in found] + [alarm_id for alarm_id in ids if alarm_id not in known]
+    return [alarm.id for alarm in expanded] + [alarm_id for alarm_id in ids if alarm_id not in known]
 
 
 def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:

@@ -58,12 +58,12 @@ class ShownView(View, kw_only=True):
 def _parse_view(sent: Mapping[str, Any]) -> SentView:
     for name, value in sent.items():
         check_storable(value, name)
-    found = read_struct(sent, SentView)
-    if found.start and not found.shared:
+    view = read_struct(sent, SentView)
+    if view.start and not view.shared:
         problem = "a private view cannot be the start page of a role"
         advice = "Share it, or remove the roles"
-        raise InputError("start", found.start, "no roles, unless the view is shared", problem=problem, advice=advice)
-    return msgspec.structs.replace(found, id=found.id or new_id())
+        raise InputError("start", view.start, "no roles, unless the view is shared", problem=problem, advice=advice)
+    return msgspec.structs.replace(view, id=view.id or new_id())
 
 
 def _editable_fields(shown: Document) -> Document:

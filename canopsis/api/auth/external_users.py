@@ -96,8 +96,8 @@ class LoginServerLimiter:
 
 def string_values(value: object) -> list[str]:
     """Return the non-empty strings of an attribute that is either a single value or a list."""
-    found: Iterable[object] = value if isinstance(value, list | tuple) else [value]
-    return [each for each in found if isinstance(each, str) and each]
+    values: Iterable[object] = value if isinstance(value, list | tuple) else [value]
+    return [each for each in values if isinstance(each, str) and each]
 
 
 def access_denied(person: Person, why: str) -> RequestError:

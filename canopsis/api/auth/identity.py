@@ -124,9 +124,9 @@ class RedirectLogin(Login):
 def identify(providers: Sequence[Provider], request: Request) -> Identity:
     """Return the caller's identity from the first provider that finds one. Raises RequestError (401), StoreError."""
     for provider in providers:
-        found = provider.identify(request)
-        if found is not None:
-            return found
+        identity = provider.identify(request)
+        if identity is not None:
+            return identity
     challenges = ", ".join(provider.challenge for provider in providers if provider.challenge)
     raise unauthorized(
         f"authentication is required: {', or '.join(provider.login_hint for provider in providers)}", challenges

@@ -61,8 +61,8 @@ def build_login_methods(parts: LoginContext) -> LoginMethods:
 
 def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
     """Return the login methods that check passwords. If there are none, HTTP Basic uses the local accounts."""
-    found = [login for login in logins if isinstance(login, PasswordChecker)]
-    return found or [local.LocalUsers()]
+    checkers = [login for login in logins if isinstance(login, PasswordChecker)]
+    return checkers or [local.LocalUsers()]
 
 
 def _providers(

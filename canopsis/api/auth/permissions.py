@@ -46,16 +46,16 @@ class Roles:
 
         Raises RequestError (403) if the caller lacks the right or the scope has too many entities, and StoreError.
         """
-        found = self._unresolved_scope(identity, right)
-        if found == NOTHING:
+        unresolved = self._unresolved_scope(identity, right)
+        if unresolved == NOTHING:
             raise self._forbidden(identity, right)
-        return found and found.resolved(self._members_of)
+        return unresolved and unresolved.resolved(self._members_of)
 
     def _members_of(self, selection: Selection) -> Members:
-        found = self._members.get(selection.text, MEMBERS_TTL)
-        if isinstance(found, Members):
-            return found
-        detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {found}"
+        cached = self._members.get(selection.text, MEMBERS_TTL)
+        if isinstance(cached, Members):
+            return cached
+        detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {cached}"
         raise RequestError(403, detail, {"field": "facts"})
 
     def reach(self, identity: Identity, *rights: str) -> Scope | None:
@@ -70,8 +70,8 @@ class Roles:
 
     def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return each right of the caller with its scope, which is None for all entities. Raises StoreError."""
-        found = {right: self._unresolved_scope(identity, right) for right in sorted(self.lowest)}
-        return {right: scope for right, scope in found.items() if scope != NOTHING}
+        scopes = {right: self._unresolved_scope(identity, right) for right in sorted(self.lowest)}
+        return {right: scope for right, scope in scopes.items() if scope != NOTHING}
 
     def demand_known(self, names: Mapping[str, str]) -> None:
         """Raise InputError if a role does not exist. ``names`` maps each input field to the role name in it."""
@@ -107,19 +107,19 @@ class Roles:
         If the caller's API key is restricted to a role, that role narrows the scope. None means all entities, and
         ``NOTHING`` means that the right is not granted.
         """
-        found = _union(self._role_scopes(identity.roles, right))
+        combined = _union(self._role_scopes(identity.roles, right))
         limit = _union(self._role_scopes([identity.limit], right)) if identity.limit else None
-        return NOTHING if NOTHING in (found, limit) else intersect_scopes(found, limit)
+        return NOTHING if NOTHING in (combined, limit) else intersect_scopes(combined, limit)
 
     def _role_scopes(self, names: Iterable[str], right: str) -> list[Scope | None]:
-        found: list[Scope | None] = []
+        scopes: list[Scope | None] = []
         for name in names:
             if name in BUILT_IN_ROLES:
                 if BUILT_IN_ROLES.index(name) >= BUILT_IN_ROLES.index(self.lowest[right]):
-                    found.append(None)
+                    scopes.append(None)
             elif (role := self._find_custom_role(name)) is not None and role.may(right):
-                found.append(role.scope())
-        return found
+                scopes.append(role.scope())
+        return scopes
 
     def _find_custom_role(self, name: str) -> Role | None:
         if role := (self._custom_roles.get(KIND.name) or {}).get(name):
@@ -140,14 +140,14 @@ class Roles:
 def custom_roles(db: Store) -> dict[str, Role]:
     """Return the custom roles by name, skipping invalid ones. Raises StoreError."""
     stored = rules.read_if_changed(db, (KIND.name,), {})
-    found: dict[str, Role] = {}
+    by_id: dict[str, Role] = {}
     for document in stored.of_kind[KIND.name] if stored else ():
         try:
             role = parse(Role, document)
         except InvalidRule:
             continue
-        found[role.id] = role
-    return found
+        by_id[role.id] = role
+    return by_id
 
 
 def _members(database: Database, text: str) -> Members | InputError:

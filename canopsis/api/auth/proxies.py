@@ -19,14 +19,14 @@ def client_address(request: Request, trusted: tuple[Network, ...]) -> str:
 
     An entry in the header is used only if a proxy in ``trusted`` added it.
     """
-    found = request.remote_addr or ""
+    address = request.remote_addr or ""
     hops = [hop.strip() for hop in request.headers.get("X-Forwarded-For", "").split(",")]
-    while is_one_of(found, trusted) and hops:
+    while is_one_of(address, trusted) and hops:
         hop = _normalize(hops.pop())
         if not hop:
             break
-        found = hop
-    return _normalize(found) or found
+        address = hop
+    return _normalize(address) or address
 
 
 def scheme_of(request: Request, trusted: tuple[Network, ...]) -> str:
@@ -52,8 +52,8 @@ def is_one_of(address: str, networks: tuple[Network, ...]) -> bool:
 def _normalize(address: str) -> str:
     """Return the canonical form of an IP address (IPv4 if it is IPv4-mapped), or an empty string if it is invalid."""
     try:
-        found = ip_address(address)
+        parsed = ip_address(address)
     except ValueError:
         return ""
-    mapped = found.ipv4_mapped if isinstance(found, IPv6Address) else None
-    return str(mapped or found)
+    mapped = parsed.ipv4_mapped if isinstance(parsed, IPv6Address) else None
+    return str(mapped or parsed)

@@ -30,10 +30,10 @@ class Throttle:
         """Raise RequestError (429) if this account or address must wait before the next login. Raises StoreError."""
         keys = [_key("pair", name, address), _key("account", name), _key("address", address)]
         known = _key("known", name, address)
-        found = self._ask(login_attempts.find, [*keys, known])
-        if known in found:
+        states = self._ask(login_attempts.find, [*keys, known])
+        if known in states:
             del keys[1:]
-        longest = max((found.get(key, ThrottleState()) for key in keys), key=lambda state: state.wait)
+        longest = max((states.get(key, ThrottleState()) for key in keys), key=lambda state: state.wait)
         if longest.wait > 0:
             raise _too_many_attempts(longest)
 

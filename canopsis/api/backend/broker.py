@@ -117,8 +117,8 @@ def _missing_exchanges(connection: Connection, *exchanges: str) -> tuple[str, ..
 
 
 def _depth(connection: Connection, queue: str) -> QueueDepth | None:
-    found = inspect(connection, queue)
-    return QueueDepth(*found) if found else None
+    counts = inspect(connection, queue)
+    return QueueDepth(*counts) if counts else None
 
 
 def _probe_block_reason(connection: Connection) -> str:

@@ -83,10 +83,10 @@ def _hello(db: Store) -> tuple[str, tuple[str, ...], dict[str, str]]:
 
 def _unusable_members(db: Store) -> dict[str, str]:
     """Return the reason why each unusable replica set member is unusable, from the driver's own monitoring."""
-    found = {}
+    unusable = {}
     for (host, port), member in db.client.topology_description.server_descriptions().items():
         if member.error is not None:
-            found[f"{host}:{port}"] = connection_failure_reason(member.error)[:_ERROR_LENGTH]
+            unusable[f"{host}:{port}"] = connection_failure_reason(member.error)[:_ERROR_LENGTH]
         elif member.server_type_name in ("RSOther", "RSGhost"):
-            found[f"{host}:{port}"] = "it is neither primary nor secondary"
-    return found
+            unusable[f"{host}:{port}"] = "it is neither primary nor secondary"
+    return unusable

@@ -25,14 +25,14 @@ class KnownHeartbeats:
         """Return a heartbeat by name, or None. Raises StoreError if the database is down and it is not cached."""
         versions, known = self._known
         try:
-            found = database.ask(rules.read_if_changed, (KIND.name,), versions)
+            changed = database.ask(rules.read_if_changed, (KIND.name,), versions)
         except StoreError:
             if name not in known:
                 raise
             return known[name]
-        if found is not None:
-            known = _usable(found)
-            self._known = found.versions, known
+        if changed is not None:
+            known = _usable(changed)
+            self._known = changed.versions, known
         return known.get(name)
 
 

@@ -251,21 +251,21 @@ class Readiness:
 
 def instance_of(document: Mapping[str, object]) -> Instance:
     """Build the status of an engine instance from its lease document."""
-    found: Document = dict(document)
+    instance: Document = dict(document)
     return Instance(
-        str(found["_id"]),
-        str(found.get("process", "")),
-        str(found.get("host", "")),
-        float(found["age"]),
-        str(found.get("state", "running")),
-        frozenset(found.get("partitions") or ()),
-        tuple(found.get("starts") or ()),
-        str(found.get("error", "")),
-        bool(found.get("ended")),
-        dict(found.get("beats") or {}),
-        float(found.get("waited") or 0.0),
-        {engine: health.SkippedItems(**skipped) for engine, skipped in found.get("skipped", {}).items()},
-        tuple(found.get("engines") or ()),
+        str(instance["_id"]),
+        str(instance.get("process", "")),
+        str(instance.get("host", "")),
+        float(instance["age"]),
+        str(instance.get("state", "running")),
+        frozenset(instance.get("partitions") or ()),
+        tuple(instance.get("starts") or ()),
+        str(instance.get("error", "")),
+        bool(instance.get("ended")),
+        dict(instance.get("beats") or {}),
+        float(instance.get("waited") or 0.0),
+        {engine: health.SkippedItems(**skipped) for engine, skipped in instance.get("skipped", {}).items()},
+        tuple(instance.get("engines") or ()),
     )
 
 

@@ -45,10 +45,10 @@ _STATE_FIELDS = (
 
 
 def _with_states(call: Call, stored: Sequence[Document]) -> list[Document]:
-    found = call.ask(states.current, [document["id"] for document in stored], call.now)
+    current = call.ask(states.current, [document["id"] for document in stored], call.now)
     shown = []
     for document in stored:
-        state = found.get(document["id"])
+        state = current.get(document["id"])
         health = state and _within_scope(state.health, call.scope)
         now = {"state": state.health.state, "since": state.since, "health": health} if state else {}
         shown.append(document | {"state": None, "since": None, "health": None} | now)

@@ -137,8 +137,8 @@ def report(call: Call) -> Response:
     past = History(versions, transitions, revisions[number - 1])
 
     pieces = list(past.pieces(frame.measured))
-    found = [(int(totals_of(outage, frame.measured).down), outage) for outage in outages(pieces)]
-    counted = [(seconds, each) for seconds, each in found if seconds]
+    timed_outages = [(int(totals_of(outage, frame.measured).down), outage) for outage in outages(pieces)]
+    counted = [(seconds, each) for seconds, each in timed_outages if seconds]
     longest = sorted(counted, key=lambda pair: -pair[0])[:MAX_OUTAGES]
     outages_deleted = service is None and _is_past_retention(call, service_id, frame.measured.start)
     if outages_deleted:
@@ -214,11 +214,11 @@ def _is_past_retention(call: Call, service_id: str, moment: float) -> bool:
 def _versions(call: Call, service_id: str) -> list[Version]:
     """Return the recorded definitions of a business service, also of a deleted one. Raises RequestError (404)."""
     is_visible = call.reaches(business_service_entity(service_id))
-    found = call.ask(history.versions, [service_id]).get(service_id) if is_visible else None
-    if not found:
+    versions = call.ask(history.versions, [service_id]).get(service_id) if is_visible else None
+    if not versions:
         members = {"field": BUSINESS_SERVICES.thing.segment, "value": service_id}
         raise RequestError(404, f"there is no record of a business service {service_id}; check the id", members)
-    return found
+    return versions
 
 
 def _describe_periods(

@@ -105,11 +105,11 @@ def what_if(call: Call) -> Response:
     for entity_id in failing:
         graph.set_status(entity_id, Status(CRITICAL))
     graph.settle()
-    found = [
+    consequences = [
         Consequence(name, node.definition.label, node.definition.entity_id, before[name], health_of(graph, node, {}))
         for name, node in graph.nodes.items()
     ]
-    return many(sorted(found, key=lambda each: (-WEIGHTS[each.after.state], each.name)))
+    return many(sorted(consequences, key=lambda each: (-WEIGHTS[each.after.state], each.name)))
 
 
 def evaluate(call: Call, services: Iterable[BusinessService]) -> LiveGraph:

@@ -83,11 +83,11 @@ def alerts(call: Call) -> Response:
     bounded=True,
 )
 def groups(call: Call) -> Response:
-    found: dict[str, list[Alert]] = {}
+    by_group: dict[str, list[Alert]] = {}
     for alert in _matching_alerts(call):
-        found.setdefault(alert.labels["alertname"], []).append(alert)
+        by_group.setdefault(alert.labels["alertname"], []).append(alert)
     receiver = {"name": RECEIVER}
-    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": value} for name, value in found.items()]
+    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": value} for name, value in by_group.items()]
     return bare(shown)
 
 

@@ -72,13 +72,13 @@ def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
 
 def _split_ids(given: object) -> list[tuple[str, str | None]]:
     """Split ``HOST`` or ``SERVICE/HOST`` ids into (host, service) pairs. Only the service may contain slashes."""
-    found = []
+    ids = []
     for text in given if isinstance(given, list) else [given]:
         service, slash, host = text.rpartition("/") if isinstance(text, str) else ("", "", "")
         if not name_of(host) or (slash and not name_of(service)):
             raise InputError("entity_pattern._id", text, "HOST or SERVICE/HOST")
-        found.append((name_of(host), name_of(service) or None))
-    return found
+        ids.append((name_of(host), name_of(service) or None))
+    return ids
 
 
 def _clause(condition: FieldCondition) -> Pattern:

@@ -98,10 +98,10 @@ def one_of(name: str, values: Sequence[str]) -> Matcher:
 
 def read(given: str) -> Matcher:
     """Parse a matcher in Alertmanager syntax, such as ``name="value"``. Raises InputError."""
-    found = _MATCHER.fullmatch(given)
-    if found is None:
+    match = _MATCHER.fullmatch(given)
+    if match is None:
         raise InputError("filter", given, ALLOWED)
-    quoted_name, name, operator, quoted, bare = found.groups()
+    quoted_name, name, operator, quoted, bare = match.groups()
     label = name if quoted_name is None else _unescape(quoted_name)
     return Matcher(label, bare if quoted is None else _unescape(quoted), "~" in operator, operator[0] == "=")
 
@@ -125,8 +125,8 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
 
 def _derived_labels(alarm: Alarm) -> dict[str, str]:
     """Derive labels from an alarm's own fields, custom attributes (infos) and tags, in that order of precedence."""
-    found = {name: next(filter(None, (getattr(alarm, each) for each in own)), "") for name, own in _BUILTINS.items()}
-    found[_SEVERITY] = STATES[alarm.state]
+    labels = {name: next(filter(None, (getattr(alarm, each) for each in own)), "") for name, own in _BUILTINS.items()}
+    labels[_SEVERITY] = STATES[alarm.state]
     more = [
         *((name, getattr(alarm, name)) for name in _OWNERSHIP_LABELS if getattr(alarm, name)),
         *((name, _label_of(value)) for name, value in alarm.infos.items()),
@@ -134,8 +134,8 @@ def _derived_labels(alarm: Alarm) -> dict[str, str]:
     ]
     for name, value in more:
         if _NAME.fullmatch(name):
-            found.setdefault(name, value)
-    return found
+            labels.setdefault(name, value)
+    return labels
 
 
 def _label_of(info: object) -> str:

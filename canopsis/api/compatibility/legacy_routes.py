@@ -226,11 +226,11 @@ for _path, _kind in (RECORDS | CONTEXT).items():
 
 def _parse_filter(given: str) -> Conditions:
     try:
-        found: Conditions = msgspec.json.decode(given, type=Conditions)
+        conditions: Conditions = msgspec.json.decode(given, type=Conditions)
     except (msgspec.DecodeError, RecursionError) as error:
         allowed = 'JSON such as {"component": "web1"} or [{"property": "component", "value": "web1"}]'
         raise InputError("filter", given, allowed) from error
-    return found
+    return conditions
 
 
 def _as_condition_list(given: Conditions) -> list[Condition]:
@@ -239,10 +239,10 @@ def _as_condition_list(given: Conditions) -> list[Condition]:
 
 def _parse_body(call: Call, kind: type[S]) -> S:
     """Parse the request body into a Struct. Form values are decoded as JSON where possible. Raises InputError."""
-    found = object_in(call.content)
+    body = object_in(call.content)
     if call.content.type == FORM:
-        found = {name: _value(str(value)) for name, value in found.items()}
-    return read_struct(found, kind)
+        body = {name: _value(str(value)) for name, value in body.items()}
+    return read_struct(body, kind)
 
 
 def _value(given: str) -> object:
@@ -266,8 +266,8 @@ def record(call: Call) -> Response:
     for entity_id in call.ask(entities.by_ids, ids) if ids else ():
         wanted = {"entity_id": entity_id, "event_type": kind, "limit": 1}
         query = arguments.read_object(EventQuery, wanted, call.now, call.weigh, call.scope)
-        for found in call.ask(events.listing, query).data:
-            return one(legacy_formats.event(found))
+        for matches in call.ask(events.listing, query).data:
+            return one(legacy_formats.event(matches))
     return one(legacy_formats.event(EVENT.find(replace(call, path={EVENT.segment: call.path["record_id"]}))))
 
 
@@ -321,7 +321,7 @@ def _series(call: Call, wanted: PointsQuery, metric_id: str) -> Series:
     since = max(0.0, until - DAY) if wanted.timewindow.start is None else wanted.timewindow.start
     if since >= until:
         raise InputError("timewindow", since, "a start before its stop", problem="it is empty or reversed")
-    found = call.reaches(entity_id) and call.ask(metrics.window, entity_id, name, since, until, weigh=call.weigh)
-    points = found.points[wanted.skip :][: wanted.limit or None] if found else []
-    meta = {"data_id": metric_id, "unit": found.unit if found else None}
+    series = call.reaches(entity_id) and call.ask(metrics.window, entity_id, name, since, until, weigh=call.weigh)
+    points = series.points[wanted.skip :][: wanted.limit or None] if series else []
+    meta = {"data_id": metric_id, "unit": series.unit if series else None}
     return Series(points, meta if wanted.with_meta else None)

@@ -138,23 +138,23 @@ def comment(call: Call, window_id: str, sent: JsonObject) -> None:
 
     If the window still has Centreon's default reason, the comment also becomes the reason, which alarms display.
     """
-    found = windows.find(windows.authorize_call(call, "update"), window_id)
-    if found is None:
+    window = windows.find(windows.authorize_call(call, "update"), window_id)
+    if window is None:
         raise RequestError(404, f"there is no maintenance window {shorten(window_id)}; check the id")
-    message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), found.get("comments", [])
+    message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), window.get("comments", [])
     if message and all(comment["message"] != message for comment in comments):
-        added = {"author": found.get("requested_by", call.user), "message": message, "t": call.now}
-        reason = {"reason": _text(message)} if found.get("reason", REASON) == REASON else {}
+        added = {"author": window.get("requested_by", call.user), "message": message, "t": call.now}
+        reason = {"reason": _text(message)} if window.get("reason", REASON) == REASON else {}
         windows.save(
-            call, without_metadata(found) | reason | {"comments": [*comments, added][-MAX_COMMENTS:]}, found["rev"]
+            call, without_metadata(window) | reason | {"comments": [*comments, added][-MAX_COMMENTS:]}, window["rev"]
         )
 
 
 def end(call: Call, window_id: str, _sent: JsonObject) -> None:
     """End a maintenance window, including its future periods. A missing window is not an error."""
-    found = windows.find(windows.authorize_call(call, "update"), window_id)
-    if found is not None:
-        windows.withdraw(call, found, permanently=True)
+    window = windows.find(windows.authorize_call(call, "update"), window_id)
+    if window is not None:
+        windows.withdraw(call, window, permanently=True)
 
 
 def begin_or_end(call: Call, window_id: str, sent: JsonObject) -> None:

@@ -74,8 +74,8 @@ def _list_silences(call: Call) -> Response:
     wanted = [read(matcher) for matcher in call.query.filter or ()]
     stored = call.ask(current, call.now - EXPIRED_RETENTION, windows.scope_of(call, "read"), call.weigh)
     shown = (silence_of(window, call.now) for window in stored)
-    found = [silence for silence in shown if all(_matches_filter(silence.matchers, one) for one in wanted)]
-    return bare([*found, *snoozes.silences(call, wanted).values()])
+    matching = [silence for silence in shown if all(_matches_filter(silence.matchers, one) for one in wanted)]
+    return bare([*matching, *snoozes.silences(call, wanted).values()])
 
 
 def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
@@ -95,10 +95,10 @@ def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
 def _show(call: Call) -> Response:
     silence_id = call.path["silence_id"]
     window = windows.get_if_readable(call, silence_id)
-    found = silence_of(window, call.now) if window else snoozes.silences(call).get(silence_id)
-    if found is None:
+    silence = silence_of(window, call.now) if window else snoozes.silences(call).get(silence_id)
+    if silence is None:
         raise _not_found_error(silence_id)
-    return bare(found)
+    return bare(silence)
 
 
 def _expire(call: Call) -> Response:
@@ -178,8 +178,8 @@ def _change(call: Call, wanted: SubmittedSilence, old: Document, start: float, s
 
 
 def _snooze(call: Call, wanted: SubmittedSilence, stop: float, denial: RequestError) -> str:
-    found = list(firing_alarms(call, wanted.matchers))
-    if not found:
+    firing = list(firing_alarms(call, wanted.matchers))
+    if not firing:
         detail = f"no firing alarm matches, and you cannot silence future ones: {denial}"
         raise RequestError(404, detail, {"field": "matchers"})
-    return snoozes.begin(call, found, append_author(wanted.comment, wanted.created_by, call), stop)
+    return snoozes.begin(call, firing, append_author(wanted.comment, wanted.created_by, call), stop)

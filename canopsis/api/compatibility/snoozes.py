@@ -27,11 +27,11 @@ def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
 
     Raises InputError, StoreError.
     """
-    found: dict[str, tuple[SnoozeMark, list[str]]] = {}
+    by_id: dict[str, tuple[SnoozeMark, list[str]]] = {}
     for alarm, singles in firing_alarms(call, wanted):
         for silence_id, snooze in _snoozes_of(singles).items():
-            found.setdefault(silence_id, (snooze, []))[1].append(alarm.entity_id)
-    return {name: _silence(*each) for name, each in found.items()}
+            by_id.setdefault(silence_id, (snooze, []))[1].append(alarm.entity_id)
+    return {name: _silence(*each) for name, each in by_id.items()}
 
 
 def _snoozes_of(singles: Iterable[Alarm]) -> dict[str, SnoozeMark]:

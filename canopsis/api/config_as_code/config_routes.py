@@ -68,9 +68,9 @@ def export_secrets(call: Call) -> Response:
     if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
         members = {"field": "role", "value": call.user, "allowed": "admin"}
         raise RequestError(403, "only an administrator may export secrets; export without them", members)
-    found = export_config(call, secrets=True)
-    call.changes["after"] = {each.kind: each.count for each in found}
-    return many(found)
+    exported = export_config(call, secrets=True)
+    call.changes["after"] = {each.kind: each.count for each in exported}
+    return many(exported)
 
 
 @resource.post(
@@ -102,14 +102,14 @@ def apply(call: Call) -> Response:
         others = "partial or skip_rejected"
         raise InputError.conflict("prune", wanted.prune, f"false when {others} is set", others)
     planner = Planner(call, wanted, strict=wanted.partial)
-    found = planner.plan()
+    plan = planner.plan()
     if is_all_or_nothing:
-        _check_nothing_rejected(found)
-    if wanted.expect not in ("", found.fingerprint):
+        _check_nothing_rejected(plan)
+    if wanted.expect not in ("", plan.fingerprint):
         members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}
         raise RequestError(409, "the site or the items have changed since the plan: plan again", members)
     write(call, planner.steps, claim=not wanted.partial)
-    done = structs.replace(found, applied=True)
+    done = structs.replace(plan, applied=True)
     call.changes["after"] = done.summary()
     return one(done, 207 if done.refused else 200)
 

@@ -59,14 +59,14 @@ def _export_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:
         return ExportedKind(section.name, name, 0, left_out=str(error))
     stored = section.stored(call, 0.0 if query.ended else call.now)
     items, unusable, comments = [], [], ""
-    for key, found in sorted(stored.items()):
-        if not section.is_in_scope(authorized, found):
+    for key, document in sorted(stored.items()):
+        if not section.is_in_scope(authorized, document):
             continue
-        form = section.stored_form(found)
+        form = section.stored_form(document)
         item = Item(section.name, form if secrets else section.crud.masked(form)).document
-        if "unusable" in found:
+        if "unusable" in document:
             # No site would accept the item, and it would keep all the others out.
-            unusable.append(f"{section.name} {key}: {found['unusable']}")
+            unusable.append(f"{section.name} {key}: {document['unusable']}")
             lines = f"Cannot be used: {unusable[-1]}\n{yaml_of([item])}".splitlines()
             comments += "".join(f"# {line}\n" for line in lines)
         else:

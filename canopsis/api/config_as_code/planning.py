@@ -142,25 +142,25 @@ class Planner:
 
     def _plan_write(self, section: Section, item: Item, stored: dict[str, Document]) -> Iterator[PlanStep]:
         """Yield the step that writes an item, unless it is unchanged. Raises InputError, RequestError."""
-        crud, found = section.crud, stored.get(item.id)
-        if found and not section.is_in_scope(self._authorize_read(section), found):
+        crud, existing = section.crud, stored.get(item.id)
+        if existing and not section.is_in_scope(self._authorize_read(section), existing):
             raise InputError.duplicate("id", item.id, "an unused id: this one belongs to an item outside your scope")
-        before = section.stored_form(found) if found else None
+        before = section.stored_form(existing) if existing else None
         # Skip parsing, which takes most of the time, for an item that is identical to its export.
-        if found and before and "unusable" not in found and is_same(item.fields, crud.masked(before)):
+        if existing and before and "unusable" not in existing and is_same(item.fields, crud.masked(before)):
             self._unchanged += 1
             return
-        parsed = self._parse_item(section, item, found)
+        parsed = self._parse_item(section, item, existing)
         after = section.form(parsed)
         if is_same(before, after):
             self._unchanged += 1
             return
-        shown = crud.masked(found) if found else None
+        shown = crud.masked(existing) if existing else None
         crud.allow(self._authorize(section, "PUT"), parsed, shown)
         stored[item.id] = canonical_form(parsed)
         fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
         warnings = [*map(describe_ambiguity, crud.ambiguities(parsed)), *crud.warnings(parsed)]
-        change = ItemChange(section.name, item.id, "change" if found else "create", fields, warnings=warnings)
+        change = ItemChange(section.name, item.id, "change" if existing else "create", fields, warnings=warnings)
         yield PlanStep(change, parsed, shown)
 
     def _parse_item(self, section: Section, item: Item, found: Document | None) -> msgspec.Struct:
@@ -217,11 +217,11 @@ def _in_order(
 
 def _by_kind(wanted: DesiredConfig) -> dict[str, list[Item]]:
     """Group the desired items by kind, in the order in which the kinds are written. Raises InputError."""
-    found: dict[str, list[Item]] = {name: [] for name in sections()}
+    by_kind: dict[str, list[Item]] = {name: [] for name in sections()}
     for place, document in enumerate(wanted.items):
         item = item_of(document, f"items[{place}]")
-        found[item.kind].append(item)
-    return {kind: items for kind, items in found.items() if (kind in wanted.kinds if wanted.kinds else items)}
+        by_kind[item.kind].append(item)
+    return {kind: items for kind, items in by_kind.items() if (kind in wanted.kinds if wanted.kinds else items)}
 
 
 def _rejected_step(section: Section, key: str, why: Exception | str) -> PlanStep:

@@ -137,6 +137,6 @@ def sections() -> dict[str, Section]:
     """Return the Section of each item kind, in the order in which the kinds are written."""
     declared = (member for module in MODULES.values() for member in vars(import_module(module)).values())
     cruds = {section.path: section for section in declared if isinstance(section, Crud)}
-    found = {name: Section(name, cruds[f"/{kind.path}"], kind.filled, kind.expires) for name, kind in kinds().items()}
-    found[VIEW] = ViewSection(VIEW, cruds["/views"])
-    return {name: found[name] for name in kind_names()}
+    by_name = {name: Section(name, cruds[f"/{kind.path}"], kind.filled, kind.expires) for name, kind in kinds().items()}
+    by_name[VIEW] = ViewSection(VIEW, cruds["/views"])
+    return {name: by_name[name] for name in kind_names()}

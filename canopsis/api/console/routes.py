@@ -150,21 +150,21 @@ def _screen_modules() -> dict[str, str]:
 @cache
 def _with_imports(module: str) -> frozenset[str]:
     """Return a script and all that it imports statically, directly or not."""
-    found, waiting = {module}, [module]
+    reached, waiting = {module}, [module]
     while waiting:
         name = waiting.pop()
         imports = _STATIC_IMPORT.findall(read(name).data.decode())
-        new = {posixpath.normpath(posixpath.join(posixpath.dirname(name), module)) for module in imports} - found
-        found |= new
+        new = {posixpath.normpath(posixpath.join(posixpath.dirname(name), module)) for module in imports} - reached
+        reached |= new
         waiting += new
-    return frozenset(found)
+    return frozenset(reached)
 
 
 @cache
 def names() -> tuple[str, ...]:
     """Return the paths of the console's static files, relative to ``FILES``."""
-    found = (path for path in FILES.rglob("*") if path.suffix in SERVED_SUFFIXES)
-    return tuple(sorted(path.relative_to(FILES).as_posix() for path in found if path.name != "tsconfig.json"))
+    paths = (path for path in FILES.rglob("*") if path.suffix in SERVED_SUFFIXES)
+    return tuple(sorted(path.relative_to(FILES).as_posix() for path in paths if path.name != "tsconfig.json"))
 
 
 @cache

@@ -74,15 +74,15 @@ def comment_on_entity(call: Call) -> Response:
 )
 def delete_entity_comment(call: Call) -> Response:
     entity_id, comment_id = ENTITY.find(call)["_id"], call.path["comment_id"]
-    found = call.ask(comments.get, entity_id, comment_id)
-    if found is None:
+    comment = call.ask(comments.get, entity_id, comment_id)
+    if comment is None:
         detail = f"there is no comment {comment_id}; it may have been deleted"
         raise RequestError(404, detail, {"field": "comment_id", "value": comment_id})
-    if found["author"] != call.user and not _may_moderate(call, entity_id):
+    if comment["author"] != call.user and not _may_moderate(call, entity_id):
         members = {"field": "role", "value": call.user, "allowed": f"the right {MODERATOR_RIGHT}"}
-        raise RequestError(403, f"this comment is by {found['author']}; you may delete only your own", members)
+        raise RequestError(403, f"this comment is by {comment['author']}; you may delete only your own", members)
     call.ask(comments.delete, comment_id)
-    call.changes["before"] = found
+    call.changes["before"] = comment
     return one(Deleted(comment_id))
 
 

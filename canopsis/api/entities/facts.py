@@ -94,27 +94,27 @@ def create_entity(call: Call) -> Response:
     **_ITEM_OPTIONS,
 )
 def change_entity(call: Call) -> Response:
-    found = ENTITY.find(call)
-    check_preconditions(request, found)
+    entity = ENTITY.find(call)
+    check_preconditions(request, entity)
     sent = object_in(call.content)
     if is_read_item(sent):
         # An edit pins its fields against events, so it must hold only those that the client has changed.
-        sent = changed_fields(without_read_only(sent, response_type=Entity, body_type=EntityChange), found)
+        sent = changed_fields(without_read_only(sent, response_type=Entity, body_type=EntityChange), entity)
         if isinstance(infos := sent.get("infos"), dict):
-            sent["infos"] = changed_fields(infos, found["infos"])
-    edit = edit_of(_check_fields(sent, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update")
-    return respond_with_etag(request, _store(call, edit, found))
+            sent["infos"] = changed_fields(infos, entity["infos"])
+    edit = edit_of(_check_fields(sent, EDITABLE_FIELDS) | {"entity_id": entity["_id"]}, "update")
+    return respond_with_etag(request, _store(call, edit, entity))
 
 
 @resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
 def delete_entity(call: Call) -> Response:
     """Delete an entity. The entities that depend on it are edited first, so that a failed request can be retried."""
-    found = ENTITY.find(call)
-    check_preconditions(request, found)
-    edit = Edit(found["_id"], "delete")
+    entity = ENTITY.find(call)
+    check_preconditions(request, entity)
+    edit = Edit(entity["_id"], "delete")
     _apply(call, _dependent_edits(call, edit))
-    _apply_one(call, edit, found)
-    call.changes["before"] = found
+    _apply_one(call, edit, entity)
+    call.changes["before"] = entity
     return one(Deleted(edit.id))
 
 

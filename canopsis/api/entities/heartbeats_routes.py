@@ -40,8 +40,8 @@ def listing(db: Store, query: RuleQuery) -> Page:
 
 
 def get(db: Store, name: str) -> Document | None:
-    found = rules.get(db, KIND.name, name)
-    return found and _with_ping_status(db, [found])[0]
+    document = rules.get(db, KIND.name, name)
+    return document and _with_ping_status(db, [document])[0]
 
 
 def _with_ping_status(db: Store, heartbeats: Sequence[Document]) -> list[Document]:

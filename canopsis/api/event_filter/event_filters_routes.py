@@ -78,10 +78,10 @@ DryRunRoute(KIND, DryRunBody, FilterResult, _dry_run).declare(
 
 def _load_event(call: Call, event_id: str) -> Document:
     """Load a stored event and remove the fields that Canopsis added to it. Raises InputError."""
-    found = call.ask(event_log.get, event_id)
-    if found is None:
+    event = call.ask(event_log.get, event_id)
+    if event is None:
         raise InputError.not_found("event_ids", event_id, "ids of stored events; GET /api/v1/events lists them")
-    return {name: value for name, value in found.items() if name not in _INTERNAL_FIELDS} | {"event_id": event_id}
+    return {name: value for name, value in event.items() if name not in _INTERNAL_FIELDS} | {"event_id": event_id}
 
 
 def _event(raw: Document, where: str, now: float) -> Event:

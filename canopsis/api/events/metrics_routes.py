@@ -57,8 +57,8 @@ class WindowQuery(msgspec.Struct, frozen=True):
 @resource.get("/metrics", "List metrics, by entity and name.", query=MetricQuery, answer=Metric, bounded=True)
 def listing(call: Call) -> Response:
     page = call.ask(metrics.names, call.query)
-    found = [Metric(document["_id"]["e"], document["_id"]["m"], document.get("u")) for document in page.data]
-    return page_of(page, found)
+    listed = [Metric(document["_id"]["e"], document["_id"]["m"], document.get("u")) for document in page.data]
+    return page_of(page, listed)
 
 
 @resource.get(
@@ -74,7 +74,7 @@ def listing(call: Call) -> Response:
 def show(call: Call) -> Response:
     entity_id, metric = split_path(raw_path(call))
     query: WindowQuery = call.query
-    found = call.reaches(entity_id) and call.ask(
+    series = call.reaches(entity_id) and call.ask(
         metrics.window,
         entity_id,
         metric,
@@ -83,10 +83,10 @@ def show(call: Call) -> Response:
         aggregate=query.aggregation,
         weigh=call.weigh,
     )
-    if not found:
+    if not series:
         members = {"field": "metric", "value": metric, "entity_id": entity_id}
         raise RequestError(404, f"{entity_id} has no metric {metric!r}; GET {PREFIX}/metrics lists them", members)
-    return many(found.points)
+    return many(series.points)
 
 
 def raw_path(call: Call) -> str:

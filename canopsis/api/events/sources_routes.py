@@ -76,19 +76,19 @@ def _all_sources() -> list[Source]:
 
 
 def _receive_payload(call: Call, mapping: int) -> Response:
-    found = sources().things.get(call.path["kind"])
-    if found is None:
+    source = sources().things.get(call.path["kind"])
+    if source is None:
         detail = f"there is no source {call.path['kind']}; available: {', '.join(sorted(sources().things))}"
         raise RequestError(404, detail, {"field": "kind", "value": call.path["kind"]})
     name = call.path["name"]
     labels, component = _split_names(call.query.labels), _split_names(call.query.component)
-    rules = call.rules(found.rules) if found.rules is not None else RuleSet()
-    payload = found.decode(call.content.data)
-    if found is alertmanager.SOURCE:
+    rules = call.rules(source.rules) if source.rules is not None else RuleSet()
+    payload = source.decode(call.content.data)
+    if source is alertmanager.SOURCE:
         _correct_slow_clock(call, payload)
     arrival = WebhookRequest(call.now, labels=labels, name=name, rules=rules, component=component, mapping=mapping)
-    mapped = found.map(payload, arrival)
-    connector_fields: dict[str, Any] = {"connector": found.kind, "connector_name": name}
+    mapped = source.map(payload, arrival)
+    connector_fields: dict[str, Any] = {"connector": source.kind, "connector_name": name}
     defaults = {field: value for field in ("state_type", "timestamp") if (value := getattr(call.query, field))}
     # Stop just past the limit, because a short payload can expand to more events than fit in memory.
     items = [
@@ -107,8 +107,8 @@ def _receive_payload(call: Call, mapping: int) -> Response:
     alert_ids = restore_entities(call, uniquely_keyed)
     validated = event_intake.validate_events(raws, call.backend, sender=event_intake.sender_of(call))
     _warn_about_merged_alerts(validated)
-    if found.rules is not None:
-        call.count(rule_counts(found.rules.name, items, validated, call.now))
+    if source.rules is not None:
+        call.count(rule_counts(source.rules.name, items, validated, call.now))
     event_intake.send(validated, call.backend)
     remember_entities(call, alert_ids, validated)
     return intake_response(validated)

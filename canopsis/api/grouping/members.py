@@ -61,25 +61,25 @@ def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:
     if "cause" not in parameters:
         return None
     given = parameters["cause"]
-    found = _find_in_scope(call, given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given)
-    if found is None or not found.open:
-        why = "there is no such alarm" if found is None else "this one is resolved"
+    alarm = _find_in_scope(call, given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given)
+    if alarm is None or not alarm.open:
+        why = "there is no such alarm" if alarm is None else "this one is resolved"
         wanted = "the id or the short name of an open alarm"
         raise InputError("cause", given, f"{wanted}; {why}", problem=f"{{value}}: {why}", advice=f"Use {wanted}")
-    return found
+    return alarm
 
 
 def cause_of(call: Call, alarm: Alarm) -> Alarm:
     """Return the open root cause that an open alarm is grouped under. Raises RequestError (409), StoreError."""
     if not alarm.open or alarm.cause is None:
         why = "it follows no other alarm; use group to put other alarms under it" if alarm.open else "it is resolved"
-    elif (found := _find_in_scope(call, alarm.cause.alarm_id)) is None or not found.open:
-        why = "its cause is outside your scope" if found is None else "its cause is resolved"
+    elif (cause := _find_in_scope(call, alarm.cause.alarm_id)) is None or not cause.open:
+        why = "its cause is outside your scope" if cause is None else "its cause is resolved"
     else:
-        return found
+        return cause
     raise RequestError(409, f"lead does not apply to alarm {alarm.id}: {why}")
 
 
 def _find_in_scope(call: Call, name: str) -> Alarm | None:
-    found = call.ask(alarms.get, name)
-    return convert(found, Alarm) if found is not None and call.reaches(found["entity_id"]) else None
+    alarm = call.ask(alarms.get, name)
+    return convert(alarm, Alarm) if alarm is not None and call.reaches(alarm["entity_id"]) else None

@@ -47,13 +47,13 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     if kind is None:
         return {}
     fields = msgspec.structs.fields(kind)
-    found = {field.name: _parameter(field) for field in fields if field.name not in _INTERNAL_FIELDS}
+    parameters = {field.name: _parameter(field) for field in fields if field.name not in _INTERNAL_FIELDS}
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sort_parameter(kind.LIST), _LIMIT, _START, _AFTER if kind.LIST.by_key else _AFTER_OFFSET
-        found |= {parameter.name: parameter for parameter in paging}
-    if issubclass(kind, Query) and search.TEXT_PARAMETER in found:
-        found[_TEXT.name] = _TEXT
-    return found
+        parameters |= {parameter.name: parameter for parameter in paging}
+    if issubclass(kind, Query) and search.TEXT_PARAMETER in parameters:
+        parameters[_TEXT.name] = _TEXT
+    return parameters
 
 
 def search_filters(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
@@ -156,9 +156,9 @@ def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float) -> Itera
         for name, parameter in search_filters(kind).items()
         if name not in (search.NOT_PARAMETER, "show", "fold")
     }
-    found = list(search.read(text, names))
-    if found:
-        yield read(kind, MultiDict(found), now)
+    terms = list(search.read(text, names))
+    if terms:
+        yield read(kind, MultiDict(terms), now)
 
 
 def _expand_search(

@@ -111,13 +111,13 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
     """
     size = _SPARE_BYTES
     for each in inspect_struct(kind).fields:
-        found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
-        if isinstance(found, msgspec.inspect.StrType) and found.max_length is not None:
+        value_type = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
+        if isinstance(value_type, msgspec.inspect.StrType) and value_type.max_length is not None:
             # A character may be written as two escapes of six bytes each.
-            size += 12 * found.max_length
-        elif isinstance(found, msgspec.inspect.FloatType):
+            size += 12 * value_type.max_length
+        elif isinstance(value_type, msgspec.inspect.FloatType):
             size += 32
-        elif not isinstance(found, msgspec.inspect.BoolType):
+        elif not isinstance(value_type, msgspec.inspect.BoolType):
             return SMALL_BODY
         size += len(each.encode_name) + 16
     return size
@@ -227,12 +227,12 @@ def object_in(content: Content) -> dict[str, object]:
     if content.type == FORM:
         return _fields(content.data)
     try:
-        found = msgspec.json.decode(content.data)
+        decoded = msgspec.json.decode(content.data)
     except (msgspec.DecodeError, RecursionError, ValueError) as error:
         raise InputError.malformed("body", str(error), "a JSON object in UTF-8") from error
-    if not isinstance(found, dict):
-        raise InputError("body", type(found).__name__, "a JSON object", problem="it has the wrong JSON type")
-    return found
+    if not isinstance(decoded, dict):
+        raise InputError("body", type(decoded).__name__, "a JSON object", problem="it has the wrong JSON type")
+    return decoded
 
 
 def _fields(data: bytes) -> dict[str, object]:

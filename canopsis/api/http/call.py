@@ -277,13 +277,13 @@ class Endpoint:
 
 def lowest_roles(endpoints: Sequence[Endpoint]) -> dict[str, BuiltInRole]:
     """Return the lowest built-in role for each right. Raises ValueError if two endpoints disagree about a right."""
-    found: dict[str, BuiltInRole] = {}
+    roles: dict[str, BuiltInRole] = {}
     for endpoint in endpoints:
-        if endpoint.right and endpoint.role and found.setdefault(endpoint.right, endpoint.role) != endpoint.role:
+        if endpoint.right and endpoint.role and roles.setdefault(endpoint.right, endpoint.role) != endpoint.role:
             raise ValueError(
-                f"{endpoint.method} {endpoint.path}: {endpoint.right} belongs to {found[endpoint.right]} elsewhere"
+                f"{endpoint.method} {endpoint.path}: {endpoint.right} belongs to {roles[endpoint.right]} elsewhere"
             )
-    return found
+    return roles
 
 
 def create_site(

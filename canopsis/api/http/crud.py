@@ -238,21 +238,21 @@ class Crud(Generic[S, Q]):
 
     def change(self, call: Call) -> Response:
         """Handle PATCH: apply a JSON merge patch (RFC 7396), in which null removes a field."""
-        found = self.thing.find(call)
-        check_preconditions(request, found)
-        sent = self.read(call, merge_patch(self.written(found), object_in(call.content)), found)
+        stored = self.thing.find(call)
+        check_preconditions(request, stored)
+        sent = self.read(call, merge_patch(self.written(stored), object_in(call.content)), stored)
         if getattr(sent, KEY) != call.path[self.thing.segment]:
             raise InputError(KEY, getattr(sent, KEY), f"{call.path[self.thing.segment]}, as in the path")
-        return respond_with_etag(request, self.shown(call, self.store(call, sent, found["rev"], found)))
+        return respond_with_etag(request, self.shown(call, self.store(call, sent, stored["rev"], stored)))
 
     def remove(self, call: Call) -> Response:
-        found = self.thing.find(call)
-        check_preconditions(request, found)
-        self.allow(call, None, found)
+        stored = self.thing.find(call)
+        check_preconditions(request, stored)
+        self.allow(call, None, stored)
         key = call.path[self.thing.segment]
-        if not call.ask(self.delete, key, found["rev"] if is_conditional(request) else None):
+        if not call.ask(self.delete, key, stored["rev"] if is_conditional(request) else None):
             raise precondition_failed(request, "If-Match", "it has changed since you read it")
-        call.changes["before"] = found
+        call.changes["before"] = stored
         return one(Deleted(key))
 
     def read(self, call: Call, sent: Mapping[str, Any], found: Document | None, *, strict: bool = True) -> S:
@@ -309,13 +309,13 @@ def _created_response(stored: Document, path: str) -> Response:
 
 def merge_patch(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of ``target`` with a JSON merge patch (RFC 7396) applied."""
-    found = dict(target)
+    merged = dict(target)
     for name, value in patch.items():
         if value is None:
-            found.pop(name, None)
+            merged.pop(name, None)
         elif isinstance(value, Mapping):
-            before = found.get(name)
-            found[name] = merge_patch(before if isinstance(before, Mapping) else {}, value)
+            before = merged.get(name)
+            merged[name] = merge_patch(before if isinstance(before, Mapping) else {}, value)
         else:
-            found[name] = value
-    return found
+            merged[name] = value
+    return merged

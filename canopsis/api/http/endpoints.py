@@ -71,8 +71,8 @@ class ItemLookup:
     def look(self, call: Call) -> Document | None:
         """Return the item in the request path, or None if it is missing or out of scope. Raises StoreError."""
         extra_args = [*([call.user] if self.personal else []), *([call.weigh] if self.weighed else [])]
-        found = call.ask(self.get, call.path[self.segment], *extra_args)
-        return found if found is not None and self.is_in_scope(call, found) else None
+        document = call.ask(self.get, call.path[self.segment], *extra_args)
+        return document if document is not None and self.is_in_scope(call, document) else None
 
     def is_in_scope(self, call: Call, found: Document) -> bool:
         if self.is_visible is not None:
@@ -83,12 +83,12 @@ class ItemLookup:
 
     def find(self, call: Call) -> Document:
         """Return the item in the request path. Raises RequestError (404) if it is missing or hidden, and StoreError."""
-        found = self.look(call)
-        if found is None:
+        document = self.look(call)
+        if document is None:
             key = call.path[self.segment]
             detail = f"there is no {self.noun} {key}; check the id"
             raise RequestError(404, detail, {"field": self.segment, "value": key})
-        return found
+        return document
 
 
 class Resource:

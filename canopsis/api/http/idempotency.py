@@ -75,8 +75,8 @@ def _release_key_on_error(call: Call, key: str) -> Iterator[None]:
 
 def _hash(*parts: str | bytes) -> str:
     """Return a SHA-256 digest of several values. Each is prefixed with its length, so boundaries are unambiguous."""
-    found = hashlib.sha256()
+    digest = hashlib.sha256()
     for part in parts:
         data = part.encode("utf-8", "surrogatepass") if isinstance(part, str) else part
-        found.update(len(data).to_bytes(8, "big") + data)
-    return found.hexdigest()
+        digest.update(len(data).to_bytes(8, "big") + data)
+    return digest.hexdigest()

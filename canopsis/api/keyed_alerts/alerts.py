@@ -44,17 +44,17 @@ class KeyedAlerts:
 
     def get(self, alert_id: str) -> KeyedAlert | None:
         """Return a loaded alert; None if it is unknown, from another tool, or about an entity the caller cannot see."""
-        found = self._known.get(alert_id)
-        if found is None or found.check is None:
-            return found
-        is_own = self._source.items() <= found.check.items()
+        alert = self._known.get(alert_id)
+        if alert is None or alert.check is None:
+            return alert
+        is_own = self._source.items() <= alert.check.items()
         return (
-            found if is_own and self._call.reaches(id_of(found.check["component"], found.check["resource"])) else None
+            alert if is_own and self._call.reaches(id_of(alert.check["component"], alert.check["resource"])) else None
         )
 
     def open_check(self, alert_id: str) -> Raw | None:
-        found = self.get(alert_id)
-        return found.check if found and found.is_open else None
+        alert = self.get(alert_id)
+        return alert.check if alert and alert.is_open else None
 
     def open(self, alert_id: str, check: Raw) -> None:
         """Open or update an alert from the event ``check``. An already open alert keeps its host and service."""
@@ -73,9 +73,9 @@ class KeyedAlerts:
 
     def close(self, alert_id: str) -> None:
         """Close an alert with an OK event, even if it is already closed: the earlier event may have been lost."""
-        found = self.get(alert_id)
-        if found and found.check:
-            self._change(alert_id, KeyedAlert(found.check, is_open=False), found.check | {"state": 0})
+        alert = self.get(alert_id)
+        if alert and alert.check:
+            self._change(alert_id, KeyedAlert(alert.check, is_open=False), alert.check | {"state": 0})
         elif alert_id not in self._known:
             self._change(alert_id, KeyedAlert(None, is_open=False), None)
 

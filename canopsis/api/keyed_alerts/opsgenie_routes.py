@@ -152,8 +152,8 @@ for _name in OpsgenieUpdate.__struct_fields__:
 def request_status(call: Call) -> Response:
     alerts, alert_id = KeyedAlerts(call, CONNECTOR, call.user), call.path["request_id"]
     alerts.load([alert_id])
-    found = alerts.get(alert_id)
-    if found is None or found.check is None:
+    alert = alerts.get(alert_id)
+    if alert is None or alert.check is None:
         detail = f"there is no alert {alert_id}; check the identifier and its type"
         raise RequestError(404, detail, {"field": "request_id", "value": alert_id})
     outcome = {
@@ -163,7 +163,7 @@ def request_status(call: Call) -> Response:
         "processedAt": datetime.fromtimestamp(call.now, UTC),
     }
     return bare(
-        OpsgenieRequestStatus(alert_id, outcome | {"alertId": alert_id, "alias": found.check["extra"]["alias"]})
+        OpsgenieRequestStatus(alert_id, outcome | {"alertId": alert_id, "alias": alert.check["extra"]["alias"]})
     )
 
 

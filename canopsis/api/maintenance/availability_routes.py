@@ -98,8 +98,8 @@ def availability(call: Call) -> Response:
 def _entity(call: Call, entity_id: str) -> Document:
     if not entity_id:
         raise InputError("entity_id", None, _IDS)
-    found = call.ask(entities.by_ids, [entity_id]).get(entity_id) if call.reaches(entity_id) else None
-    if found is None or found.get("deleted"):
+    entity = call.ask(entities.by_ids, [entity_id]).get(entity_id) if call.reaches(entity_id) else None
+    if entity is None or entity.get("deleted"):
         members = {"field": "entity_id", "value": entity_id, "allowed": _IDS}
         raise RequestError(404, f"there is no entity {entity_id}; check the id", members)
-    return found
+    return entity

@@ -66,12 +66,12 @@ def export(call: Call) -> Response:
     """Export the current maintenance windows, or one by id, as iCalendar. Raises RequestError (404), StoreError."""
     name = call.query.id
     if name is None:
-        found = call.ask(windows.current, call.now, call.scope, call.weigh)
+        exported = call.ask(windows.current, call.now, call.scope, call.weigh)
     elif (window := find(call, name)) is not None:
-        found = [window]
+        exported = [window]
     else:
         raise RequestError(404, f"there is no {KIND.noun} {name}; check the id", {"field": "id", "value": name})
-    return calendar(calendar_of(found, call.now), "maintenance")
+    return calendar(calendar_of(exported, call.now), "maintenance")
 
 
 def import_windows(call: Call) -> Response:

@@ -96,10 +96,10 @@ resource.post(
 )
 def comment(call: Call) -> Response:
     """Add a comment to a maintenance window. At the limit, the oldest comment is dropped."""
-    found = WINDOWS.thing.find(call)
-    comments = [*found.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
+    window = WINDOWS.thing.find(call)
+    comments = [*window.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
     return respond_with_etag(
-        request, windows.save(call, without_metadata(found) | {"comments": comments[-MAX_COMMENTS:]}, found["rev"])
+        request, windows.save(call, without_metadata(window) | {"comments": comments[-MAX_COMMENTS:]}, window["rev"])
     )
 
 

@@ -90,19 +90,19 @@ def preview(call: Call) -> Response:
     # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     host_checks = [rule.matches for rule in call.rules(grouping_rule.KIND).rules if rule.rule.by == "host"]
-    found = call.ask(coverage.find_covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
-    hosts, worst = found.hosts(), [with_id(msgspec.convert(alarm, CoveredAlarm)) for alarm in found.worst]
+    covered = call.ask(coverage.find_covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
+    hosts, worst = covered.hosts(), [with_id(msgspec.convert(alarm, CoveredAlarm)) for alarm in covered.worst]
     periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
         Preview(
             [span_of(period) for period in periods],
             NameSample(len(hosts), nsmallest(MAX_ALARMS_SHOWN, hosts)),
-            len(found.entities),
-            CoveredAlarms(found.states.total(), found.states[STATES.index("critical")], worst),
-            _sample_behind(found.behind),
+            len(covered.entities),
+            CoveredAlarms(covered.states.total(), covered.states[STATES.index("critical")], worst),
+            _sample_behind(covered.behind),
             _unknown(call, window),
-            found.exact,
-            _not_excused(call, window, found.entities, visible),
+            covered.exact,
+            _not_excused(call, window, covered.entities, visible),
         )
     )
 

@@ -112,10 +112,10 @@ def authorize_call(call: Call, verb: Verb) -> Call:
 
 def find(call: Call, window_id: str) -> Document | None:
     """Return a window in its API format, or None if it is missing or outside the call's scope. Raises StoreError."""
-    found = call.ask(get_all, [window_id]).get(window_id)
+    window = call.ask(get_all, [window_id]).get(window_id)
     return (
-        _with_current_period(call, found)
-        if found and (call.scope is None or is_within_scope(call.scope, found))
+        _with_current_period(call, window)
+        if window and (call.scope is None or is_within_scope(call.scope, window))
         else None
     )
 
@@ -147,9 +147,9 @@ def save(call: Call, sent: Mapping[str, Any], rev: int | None = None) -> Documen
     replace: None for any, 0 for a new window. Raises InputError, RequestError (403, 409), StoreError.
     """
     key = str(sent.get("id") or "")
-    found = call.ask(get_all, [key]).get(key)
+    stored = call.ask(get_all, [key]).get(key)
     return _with_current_period(
-        call, WINDOWS.store(replace(call, scope=None), validate_window(call, sent, found), rev, found)
+        call, WINDOWS.store(replace(call, scope=None), validate_window(call, sent, stored), rev, stored)
     )
 
 

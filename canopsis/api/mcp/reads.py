@@ -93,15 +93,15 @@ def get_alarm(api: Operations, arguments: AlarmArguments) -> Document:
 
 
 def why(api: Operations, arguments: AlarmArguments) -> Document:
-    [found] = api.get(f"{ALARM}/why", alarm_id=_find_alarm(api, arguments.alarm)["_id"])["data"]
-    api.unavailable += found["withheld"]
-    return _pick(found, "alarm_id", "name", "state", "open") | {
-        "paging": _paging(found),
-        "held_back": list(map(_finding_row, found["held"])),
-        "next": list(map(_finding_row, found["next"])),
-        "matching_rules": found["matching"],
+    [explanation] = api.get(f"{ALARM}/why", alarm_id=_find_alarm(api, arguments.alarm)["_id"])["data"]
+    api.unavailable += explanation["withheld"]
+    return _pick(explanation, "alarm_id", "name", "state", "open") | {
+        "paging": _paging(explanation),
+        "held_back": list(map(_finding_row, explanation["held"])),
+        "next": list(map(_finding_row, explanation["next"])),
+        "matching_rules": explanation["matching"],
         "unmatched_rules": [
-            {"rule": unmatched["rule"], "fails_on": unmatched["fields"]} for unmatched in found["unmatched"]
+            {"rule": unmatched["rule"], "fails_on": unmatched["fields"]} for unmatched in explanation["unmatched"]
         ],
     }
 

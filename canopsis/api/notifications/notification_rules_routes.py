@@ -67,8 +67,8 @@ RULES.declare(resource)
     "/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, paged=True, bounded=True
 )
 def list_notifier_kinds(_call: Call) -> Response:
-    found = notifiers().things.values()
-    return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
+    kinds = notifiers().things.values()
+    return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in kinds])
 
 
 class NotificationDryRun(DryRunRequest, kw_only=True):
@@ -136,11 +136,11 @@ def _alarm_at(call: Call, alarm: Alarm, at: float) -> Alarm:
 
 
 def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
-    found = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, alarm_ids)}
+    by_id = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, alarm_ids)}
     for name in alarm_ids:
-        if name not in found:
+        if name not in by_id:
             raise InputError.not_found("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
-    return [found[name] for name in alarm_ids]
+    return [by_id[name] for name in alarm_ids]
 
 
 @resource.post(

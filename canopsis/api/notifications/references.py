@@ -62,22 +62,22 @@ def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> 
             allowed = f"an address that does not refer back to this item: {cycle} is a circle"
             problem = f"{{value}} would create the cycle {cycle}"
             raise InputError(field, address, allowed, problem=problem, advice="Choose another recipient")
-        if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (found := stored_rule(call, *last)):
+        if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (document := stored_rule(call, *last)):
             seen.add(last)
-            paths += [[*path, each] for each in finders[last[0]](found)]
+            paths += [[*path, each] for each in finders[last[0]](document)]
 
 
 def find_referrers(call: Call, kind: str, item_id: str) -> list[Reference]:
     """Return the other items that name an item. Raises StoreError."""
     finders = _reference_finders(call)
-    found = []
+    referrers = []
     for other, items in stored_rules(call, *finders).items():
         for item in items:
             # The finders leave out a rota's ``announce``, because it forwards no page and so cannot form a cycle.
             named = [*finders[other](item), *map(_reference_of, item.get("announce", ()))]
             if (other, item["id"]) != (kind, item_id) and (kind, item_id) in named:
-                found.append((other, item["id"]))
-    return sorted(found)
+                referrers.append((other, item["id"]))
+    return sorted(referrers)
 
 
 def demand_unused(call: Call, kind: str, item_id: str) -> None:

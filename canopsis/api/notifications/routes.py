@@ -63,11 +63,13 @@ resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFI
 )
 def retry(call: Call) -> Response:
     """Queue a failed notification for delivery again, using the current version of its rule."""
-    found = NOTIFICATION.find(call)
-    if not call.ask(notifications.retry, found["_id"], call.user, call.now):
-        state = f"folded; retry its digest {found['digest']}" if "digest" in found else found["state"]
-        raise RequestError(409, f"the notification {found['_id']} has not failed: it is {state}")
-    return one(RetryResult(found["_id"]), status=202)
+    notification = NOTIFICATION.find(call)
+    if not call.ask(notifications.retry, notification["_id"], call.user, call.now):
+        state = (
+            f"folded; retry its digest {notification['digest']}" if "digest" in notification else notification["state"]
+        )
+        raise RequestError(409, f"the notification {notification['_id']} has not failed: it is {state}")
+    return one(RetryResult(notification["_id"]), status=202)
 
 
 why.declare(resource)

@@ -136,7 +136,7 @@ class _AlarmExplainer:
 
     def _problem_state(self) -> ProblemState | None:
         matching_rules = self._rules.matching_any(subjects_of(snapshot_alert(self._alarm)))
-        found = derive_problem_state(
+        derived = derive_problem_state(
             self._alarm,
             self._stored_cause,
             self._stored_notices,
@@ -144,7 +144,7 @@ class _AlarmExplainer:
             targets=self._targets,
             matches_paging_rule=any(rule.act.pages_any_match for rule in matching_rules),
         )
-        return withhold_cause(found) if found is not None and found.through and self._is_cause_hidden else found
+        return withhold_cause(derived) if derived is not None and derived.through and self._is_cause_hidden else derived
 
     def _timing_rules(self) -> TimingRules:
         return TimingRules(flapping=self._call.rules(flapping_rule.KIND), delays=self._call.rules(delay_rule.KIND))
@@ -155,19 +155,19 @@ class _AlarmExplainer:
         return applied_rules.with_trails(events, self._call.ask(event_log.trails, self._alarm.entity_id, named))
 
     def _messages(self) -> tuple[list[Delivery], bool]:
-        found, is_truncated = self._call.ask(about_alarm.deliveries, self._alarm.id)
+        deliveries, is_truncated = self._call.ask(about_alarm.deliveries, self._alarm.id)
         for cause in self._causes:
             more, is_cause_truncated = self._call.ask(about_alarm.deliveries, cause.id, self._grouping_rule_ids)
-            found += label_cause_messages(more, self._alarm)
+            deliveries += label_cause_messages(more, self._alarm)
             is_truncated |= is_cause_truncated
-        for message in found:
+        for message in deliveries:
             message.feed = not message.receiver and message.rule in self._targets.feeds
-        return sorted(found, key=lambda each: each.created), is_truncated
+        return sorted(deliveries, key=lambda each: each.created), is_truncated
 
     def _log(self) -> list[Finding]:
-        own = [found for notice in self._alarm_notices for found in log_of(notice)]
+        own = [finding for notice in self._alarm_notices for finding in log_of(notice)]
         cause_notices = [notice for notice in self._cause_notices if notice.rule in self._grouping_rule_ids]
-        more = [found for notice in cause_notices for found in log_of(notice, self._cause_name)]
+        more = [finding for notice in cause_notices for finding in log_of(notice, self._cause_name)]
         return sorted([*own, *more], key=lambda each: each.t)
 
     def _forecast(self) -> list[Finding]:

@@ -57,8 +57,8 @@ def export(call: Call) -> Response:
     """Return the shifts of a rota or a contact as iCalendar. Raises InputError, RequestError (404), StoreError."""
     query: ShiftExportQuery = call.query
     if query.rota and not query.contact:
-        found = rota_with_absences(call, find(call, query.rota))
-        return calendar(calendar_export.of_rota(found, names_of(call, found.contacts()), call.now), query.rota)
+        rota = rota_with_absences(call, find(call, query.rota))
+        return calendar(calendar_export.of_rota(rota, names_of(call, rota.contacts()), call.now), query.rota)
     if query.rota or not query.contact:
         problem = "exactly one calendar must be chosen"
         raise InputError("rota", query.rota, "either rota=ID or contact=ID", problem=problem)
@@ -73,16 +73,16 @@ def export(call: Call) -> Response:
 def import_shifts(call: Call) -> Response:
     """Import calendar events as rota overrides, skipping invalid events. Raises InputError, RequestError."""
     sent: ShiftImport = call.body
-    found, now = rota_of(find(call, sent.rota)), call.now
-    period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or found.timezone)
+    rota, now = rota_of(find(call, sent.rota)), call.now
+    period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or rota.timezone)
     wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user)
     new, results = calendar_import.read(sent.content, wanted)
     for name in {override.contact for override in new}:
-        demand_contact(call, found.id, name, "content")
+        demand_contact(call, rota.id, name, "content")
     if sent.dry_run:
-        overrides.prune_overrides(overrides.replace_imported(found.overrides, new, now), now)
+        overrides.prune_overrides(overrides.replace_imported(rota.overrides, new, now), now)
     else:
-        change_overrides(call, found.id, lambda before: overrides.replace_imported(before, new, now))
+        change_overrides(call, rota.id, lambda before: overrides.replace_imported(before, new, now))
     refused = sum(result.outcome == "refused" for result in results)
     return partial_success(results, refused) if refused else many(results)
 

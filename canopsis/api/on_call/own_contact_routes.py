@@ -139,12 +139,16 @@ def send_channel_test(call: Call) -> Response:
 )
 def show_channel_test(call: Call) -> Response:
     key = call.path["notification_id"]
-    found = call.ask(notifications.get, key)
-    if found is None or found["happened"] != [TEST] or found.get("receiver", "") not in _own_destinations(call):
+    notification = call.ask(notifications.get, key)
+    if (
+        notification is None
+        or notification["happened"] != [TEST]
+        or notification.get("receiver", "") not in _own_destinations(call)
+    ):
         raise RequestError(404, f"there is no test {key}", {"field": "notification_id", "value": key})
     # Over the receiver's rate limit, the test is delivered in a digest.
-    found = call.ask(notifications.get, found.get("digest", key)) or found
-    return one(ChannelTestResult(found["state"], found.get("reason", "")))
+    notification = call.ask(notifications.get, notification.get("digest", key)) or notification
+    return one(ChannelTestResult(notification["state"], notification.get("reason", "")))
 
 
 def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
@@ -169,8 +173,12 @@ def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
     shared = sorted(name for name, receiver in receivers.items() if receiver.needs_phone)
     choices = []
     for address in dict.fromkeys([*person.addresses().values(), *shared]):
-        if found := receivers.get(address):
-            choices.append(ChannelChoice(address, found.notifier, found.description, found.needs_phone))
+        if stored_receiver := receivers.get(address):
+            choices.append(
+                ChannelChoice(
+                    address, stored_receiver.notifier, stored_receiver.description, stored_receiver.needs_phone
+                )
+            )
         elif address_of(address).kind == "mail":
             choices.append(ChannelChoice(address, "mail"))
     direct_messages = slack_address(person.id)

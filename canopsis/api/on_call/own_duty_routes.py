@@ -86,12 +86,12 @@ def list_own_shifts(call: Call) -> Response:
     person = call.ask(user_contacts.find_own, call.user)
     if person is None:
         return many([])
-    found: list[OwnShift] = []
+    own_shifts: list[OwnShift] = []
     for rota in list_rotas(call, person["id"]):
-        found += islice(_find_shifts(rota, person["id"], call.now), _MAX_SHIFTS + 1)
-    found.sort(key=lambda shift: (shift.start, shift.place))
-    running_count = sum(shift.is_running for shift in found)
-    return many(found[: running_count + _MAX_SHIFTS])
+        own_shifts += islice(_find_shifts(rota, person["id"], call.now), _MAX_SHIFTS + 1)
+    own_shifts.sort(key=lambda shift: (shift.start, shift.place))
+    running_count = sum(shift.is_running for shift in own_shifts)
+    return many(own_shifts[: running_count + _MAX_SHIFTS])
 
 
 def _find_shifts(rota: Rota, contact_id: str, now: float) -> Iterator[OwnShift]:

@@ -106,7 +106,7 @@ def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
 _CRUD = crud_of(KIND)
 ROTAS = replace(
     _CRUD,
-    thing=replace(_CRUD.thing, is_visible=lambda call, found: is_own_rota(call, found["id"])),
+    thing=replace(_CRUD.thing, is_visible=lambda call, stored: is_own_rota(call, stored["id"])),
     listing=team_rotas.listing,
     bounded=True,
     allow=_allow,
@@ -162,8 +162,8 @@ def own_contact_id(call: Call) -> str:
 
 def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:
     """Return display names by contact id, omitting contacts without a name. Raises StoreError."""
-    found = call.ask(rules.get_all, contact.KIND.name, set(ids))
-    return {key: each["name"] for key, each in found.items() if each.get("name")}
+    contacts = call.ask(rules.get_all, contact.KIND.name, set(ids))
+    return {key: each["name"] for key, each in contacts.items() if each.get("name")}
 
 
 def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]], list[Override]]) -> None:

@@ -110,16 +110,16 @@ def report_change(call: Call) -> Response:
     answers={404: CHANGE.none},
 )
 def delete_change(call: Call) -> Response:
-    found = call.changes["before"] = CHANGE.find(call)
-    call.ask(recent_changes.delete, found["_id"])
-    return one(Deleted(found["_id"]))
+    change = call.changes["before"] = CHANGE.find(call)
+    call.ask(recent_changes.delete, change["_id"])
+    return one(Deleted(change["_id"]))
 
 
 def find_business_services(call: Call, service_ids: Sequence[str]) -> dict[str, str]:
     """Return the names, by entity id, of those business services that exist in the caller's scope."""
     visible = [service_id for service_id in service_ids if call.reaches(business_service_entity(service_id))]
-    found = call.ask(rules.get_all, business_service.KIND.name, visible) if visible else {}
-    return {business_service_entity(key): each.get("name") or key for key, each in found.items()}
+    services = call.ask(rules.get_all, business_service.KIND.name, visible) if visible else {}
+    return {business_service_entity(key): each.get("name") or key for key, each in services.items()}
 
 
 def _read_targets(call: Call, new: NewChange) -> dict[str, str]:

@@ -60,13 +60,15 @@ def _style() -> bytes:
 
 def _page(root: str) -> bytes:
     site = current_site()
-    found = document(site.endpoints, schemes_of(site.providers))
+    openapi = document(site.endpoints, schemes_of(site.providers))
     groups: dict[str, list[dict[str, Any]]] = {}
-    for path, calls in found["paths"].items():
+    for path, calls in openapi["paths"].items():
         for method, call in calls.items():
             if not call.get("deprecated"):
                 groups.setdefault(call["tags"][0], []).append(_call_of(method.upper(), path, call))
-    schemas = {name: schema for name, schema in found["components"]["schemas"].items() if not schema.get("deprecated")}
+    schemas = {
+        name: schema for name, schema in openapi["components"]["schemas"].items() if not schema.get("deprecated")
+    }
     ways = [provider.login_hint for provider in site.providers]
     shown = {name: {"title": name, "rows": [*_rows(schema)]} for name, schema in sorted(schemas.items())}
     return render_template("docs.html", groups=groups, schemas=shown, ways=ways, root=root).encode()

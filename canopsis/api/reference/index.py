@@ -74,9 +74,9 @@ def start(call: Call) -> Response:
 def not_found_response(_error: NotFound) -> Response:
     """Return the 404 response for an unknown path, with a suggestion if a similar path exists."""
     everything = f"GET {PREFIX} lists all paths"
-    found = suggest_path(request.path, [endpoint.shown_path for endpoint in _endpoints()])
-    detail = f"there is no path {request.path}; {f'did you mean {found}? ' if found else ''}{everything}"
-    members = {"field": "path", "value": request.path, "allowed": found or everything}
+    suggestion = suggest_path(request.path, [endpoint.shown_path for endpoint in _endpoints()])
+    detail = f"there is no path {request.path}; {f'did you mean {suggestion}? ' if suggestion else ''}{everything}"
+    members = {"field": "path", "value": request.path, "allowed": suggestion or everything}
     return problem(404, detail, members)
 
 

@@ -126,13 +126,13 @@ def _parameter(parameter: Parameter) -> Document:
     schema = dict(parameter.schema)
     if parameter.default is not None:
         schema["default"] = parameter.default
-    found: Document = {
+    described: Document = {
         "name": parameter.name,
         "in": "query",
         "description": f"{parameter.description} Allowed: {parameter.allowed}.",
         "schema": schema,
     }
-    return found | ({"style": "form", "explode": False} if parameter.many else {})
+    return described | ({"style": "form", "explode": False} if parameter.many else {})
 
 
 def _request_body(body: Body, known: Schemas, *, has_options: bool) -> Document:

@@ -50,8 +50,8 @@ def incident_timeline(call: Call) -> Response:
         return call.reaches(entity_id) and (alarm_scope is None or alarm_scope.holds(entity_id))
 
     def with_steps(alarm_id: str) -> Alarm | None:
-        found = call.ask(alarms.get_with_steps, alarm_id)
-        return msgspec.convert(found, Alarm) if found and is_visible(found["entity_id"]) else None
+        document = call.ask(alarms.get_with_steps, alarm_id)
+        return msgspec.convert(document, Alarm) if document and is_visible(document["entity_id"]) else None
 
     cause = msgspec.convert(ALARM_WITH_STEPS.find(call), Alarm)
     if not is_visible(cause.entity_id):

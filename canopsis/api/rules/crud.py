@@ -80,8 +80,8 @@ class MaskedRuleStore(RuleStore[D]):
         return replace(page, data=[self.shown(item) for item in page.data])
 
     def get(self, db: Store, rule_id: str) -> Document | None:
-        found = super().get(db, rule_id)
-        return None if found is None else self.shown(found)
+        document = super().get(db, rule_id)
+        return None if document is None else self.shown(document)
 
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
         stored = super().put(db, rule, author, rev)
@@ -150,5 +150,5 @@ def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
     """Return rules by kind. While ``config plan`` runs, return them as the plan would leave them. Raises StoreError."""
     if call.foreseen is not None:
         return {kind: list(call.foreseen(kind).values()) for kind in kinds}
-    found = call.ask(rules.read_if_changed, kinds, {})
-    return {kind: found.of_kind.get(kind, ()) if found is not None else () for kind in kinds}
+    stored = call.ask(rules.read_if_changed, kinds, {})
+    return {kind: stored.of_kind.get(kind, ()) if stored is not None else () for kind in kinds}

@@ -100,8 +100,8 @@ def set_arming(call: Call) -> Response:
 
 @resource.get("/automation", "Show the state of automatic runs.", answer=AutomationStatus)
 def show_automation(call: Call) -> Response:
-    found = call.ask(automation.read)
-    return one(AutomationStatus(**structs.asdict(found), runner_alive=found.has_runner(call.now)))
+    state = call.ask(automation.read)
+    return one(AutomationStatus(**structs.asdict(state), runner_alive=state.has_runner(call.now)))
 
 
 @resource.put(

@@ -69,8 +69,8 @@ class RunWithHtml(Run, kw_only=True):
 
 
 def _get_run(db: Store, key: str) -> Document | None:
-    found: Document | None = msgspec.to_builtins(runs.get(db, key))
-    return found
+    run: Document | None = msgspec.to_builtins(runs.get(db, key))
+    return run
 
 
 ALARM = ItemLookup("alarm", "alarm_id", alarms.get, entity="entity_id")
@@ -95,7 +95,7 @@ def list_runbooks_of_alarm(call: Call) -> Response:
     runs_by_runbook: dict[str, list[Run]] = {runbook_id: [] for runbook_id in matching}
     for run in call.ask(runs.of_alarms, [alarm.id]):
         runs_by_runbook.setdefault(run.runbook, []).append(run)
-    return many([_describe(alarm, matching.get(key), found) for key, found in runs_by_runbook.items()])
+    return many([_describe(alarm, matching.get(key), own_runs) for key, own_runs in runs_by_runbook.items()])
 
 
 def _find_matching(call: Call, alarm: Alarm) -> dict[str, Runbook]:
@@ -194,10 +194,10 @@ def cancel_run(call: Call) -> Response:
 
 
 def _find_alarm(call: Call, alarm_id: str) -> Alarm:
-    found = call.ask(alarms.get, alarm_id)
-    if found is None or not call.reaches(found["entity_id"]):
+    alarm = call.ask(alarms.get, alarm_id)
+    if alarm is None or not call.reaches(alarm["entity_id"]):
         raise RequestError(404, f"there is no alarm {alarm_id}; check the id", {"field": "alarm_id", "value": alarm_id})
-    return msgspec.convert(found, Alarm)
+    return msgspec.convert(alarm, Alarm)
 
 
 def _find_step(call: Call, *, is_job: bool) -> tuple[Run, int]:

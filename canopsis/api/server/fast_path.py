@@ -81,35 +81,39 @@ class FastPath:
     def admission(self, post: Post) -> Admission | None:
         """Return the cached authorisation for a POST, or None if it must go through Flask."""
         with self._lock:
-            found = None if post.needs_flask else self._admissions.get(self._cache_key(post))
+            cached = None if post.needs_flask else self._admissions.get(self._cache_key(post))
         now = time.monotonic()
-        if found is None or now >= found.until:
+        if cached is None or now >= cached.until:
             return None
-        if now >= found.until - RENEW_BEFORE and not found.is_renewing:
+        if now >= cached.until - RENEW_BEFORE and not cached.is_renewing:
             # If it expired first, all connections of a busy sender would go through Flask at once.
-            found.is_renewing = post.needs_flask = True
+            cached.is_renewing = post.needs_flask = True
             return None
-        return found
+        return cached
 
     def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, FastPathResponse]:
         """Publish the events of these POSTs to the broker in one batch, and return the HTTP response for each POST.
 
         A POST with an invalid event is skipped, and is missing from the result.
         """
-        good = [(post, admitted, found) for post, admitted in posts if (found := _examine_if_valid(post, admitted))]
+        good = [
+            (post, admitted, examined) for post, admitted in posts if (examined := _examine_if_valid(post, admitted))
+        ]
         try:
             if good:
-                self._broker.publish([message for *_, found in good for message in event_intake.messages(found.taken)])
+                self._broker.publish(
+                    [message for *_, examined in good for message in event_intake.messages(examined.taken)]
+                )
         except TransportError as error:
             return {
-                post: error_response(event_intake.unconfirmed_error(error, found), admitted.headers)
-                for post, admitted, found in good
+                post: error_response(event_intake.unconfirmed_error(error, examined), admitted.headers)
+                for post, admitted, examined in good
             }
         return {
             post: FastPathResponse(
-                202, f"Content-Type: application/json\r\n{admitted.headers}", list_body(found.results)
+                202, f"Content-Type: application/json\r\n{admitted.headers}", list_body(examined.results)
             )
-            for post, admitted, found in good
+            for post, admitted, examined in good
         }
 
     def _cache_key(self, post: Post) -> Hashable:
@@ -119,17 +123,17 @@ class FastPath:
 
 def error_response(error: RequestError, headers: str = "") -> FastPathResponse:
     """Convert an error to an RFC 9457 response, for a POST that bypassed Flask."""
-    found = error_responses.problem(error.status, error.detail, error.members, error.headers)
-    del found.headers["Content-Length"]
-    return FastPathResponse(error.status, _lines(found.headers) + headers, found.data)
+    response = error_responses.problem(error.status, error.detail, error.members, error.headers)
+    del response.headers["Content-Length"]
+    return FastPathResponse(error.status, _lines(response.headers) + headers, response.data)
 
 
 def _examine_if_valid(post: Post, admission: Admission) -> ValidatedBatch | None:
     try:
-        found = admission.examine(post.body)
+        examined = admission.examine(post.body)
     except InputError:
         return None
-    return found if found.taken and not found.refused else None
+    return examined if examined.taken and not examined.refused else None
 
 
 def _lines(headers: Iterable[tuple[str, str]]) -> str:

@@ -63,10 +63,10 @@ class MetricSpec:
 
     def family(self, snapshot: Snapshot) -> Metric:
         kind = CounterMetricFamily if self.kind == "counter" else GaugeMetricFamily
-        found = kind(f"canopsis_{self.name}", self.description, labels=self.labels)
+        metric = kind(f"canopsis_{self.name}", self.description, labels=self.labels)
         for labels, value in self.read(snapshot):
-            found.add_metric(labels, value)
-        return found
+            metric.add_metric(labels, value)
+        return metric
 
 
 def _build(_snapshot: Snapshot) -> Iterator[Sample]:
@@ -79,9 +79,9 @@ def _servers(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _problems(snapshot: Snapshot) -> Iterator[Sample]:
-    found = Counter(problem.severity for problem in health.problems(snapshot.facts))
+    counts = Counter(problem.severity for problem in health.problems(snapshot.facts))
     for severity in health.SEVERITIES:
-        yield (severity,), float(found[severity])
+        yield (severity,), float(counts[severity])
 
 
 def _alive(snapshot: Snapshot) -> Iterator[Sample]:

@@ -182,12 +182,12 @@ def _partitions(instances: Sequence[Document]) -> list[HeldPartition]:
 
 
 def _queues(look: BrokerSnapshot | None) -> list[SiteQueue]:
-    found = look.queues if look is not None else {}
+    queues = look.queues if look is not None else {}
     return [
         SiteQueue(name, depth.messages, depth.consumers, exists=True)
         if depth is not None
         else SiteQueue(name, None, None, exists=False)
-        for name, depth in found.items()
+        for name, depth in queues.items()
     ]
 
 

@@ -140,11 +140,11 @@ def publish_update(call: Call) -> Response:
 )
 def withdraw_update(call: Call) -> Response:
     update_id = call.path["update_id"]
-    found = call.ask(status_pages.delete_update, STATUS_PAGES.thing.find(call)["id"], update_id)
-    if found is None:
+    deleted = call.ask(status_pages.delete_update, STATUS_PAGES.thing.find(call)["id"], update_id)
+    if deleted is None:
         detail = f"there is no update {update_id}; it may have been deleted"
         raise RequestError(404, detail, {"field": "update_id", "value": update_id})
-    call.changes["before"] = msgspec.to_builtins(found)
+    call.changes["before"] = msgspec.to_builtins(deleted)
     return one(Deleted(update_id))
 
 

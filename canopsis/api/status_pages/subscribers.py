@@ -70,8 +70,10 @@ class ImportedSubscriber(msgspec.Struct, kw_only=True):
 
 
 def list_subscribers(call: Call, page: StatusPage) -> Response:
-    found, link_key = call.ask(subscribers.listing, page.id, call.query), call.ask(status_pages.link_key, page.id)
-    return page_of(found, [_show(msgspec.convert(subscriber, Subscriber), page, link_key) for subscriber in found.data])
+    listed, link_key = call.ask(subscribers.listing, page.id, call.query), call.ask(status_pages.link_key, page.id)
+    return page_of(
+        listed, [_show(msgspec.convert(subscriber, Subscriber), page, link_key) for subscriber in listed.data]
+    )
 
 
 def add_subscriber(call: Call, page: StatusPage) -> Response:

@@ -194,10 +194,10 @@ class History:
             return self._batches[position]
 
     def _batch(self, position: str) -> Batch:
-        found = list(takewhile(lambda change: change.position > position, reversed(self._changes.values())))
-        if sum(change.size for change in found) > MAX_MESSAGE_BYTES:
+        newer = list(takewhile(lambda change: change.position > position, reversed(self._changes.values())))
+        if sum(change.size for change in newer) > MAX_MESSAGE_BYTES:
             return Batch(self.position, (), whole=False)
-        return Batch(self.position, found[::-1])
+        return Batch(self.position, newer[::-1])
 
     def _forget(self, alarm_id: str) -> str:
         """Remove an alarm's stored change, and return that change's resume token, or "" if there was none."""

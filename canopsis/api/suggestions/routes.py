@@ -78,22 +78,22 @@ def list_suggestions(call: Call) -> Response:
     parents = call.ask(suggestions.parents_of, {alarm.host for alarm in alarms})
     # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
     with budget.unlimited():
-        found = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
+        suggested = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
     accepted = {
-        name for kind in KINDS for name in call.ask(rules.get_all, kind, [suggestion.id for suggestion in found])
+        name for kind in KINDS for name in call.ask(rules.get_all, kind, [suggestion.id for suggestion in suggested])
     }
     rejections = call.ask(suggestions.rejections)
-    found = [
+    suggested = [
         structs.replace(suggestion, rejected=rejections.get(suggestion.id))
-        for suggestion in found
+        for suggestion in suggested
         if suggestion.id not in accepted
     ]
     return one(
         Suggestions(
             since=since,
             alarms=len(alarms),
-            suggestions=[suggestion for suggestion in found if suggestion.rejected is None][:MAX_SUGGESTIONS],
-            rejected=[suggestion for suggestion in found if suggestion.rejected is not None],
+            suggestions=[suggestion for suggestion in suggested if suggestion.rejected is None][:MAX_SUGGESTIONS],
+            rejected=[suggestion for suggestion in suggested if suggestion.rejected is not None],
         )
     )
 

@@ -85,8 +85,8 @@ def window_of(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str,
     if not covers:
         raise InputError.missing("HOST", None, "at least one host or service, --where, or --business-service")
     texts = {"id": args.id, "type": args.type, "reason": args.reason, "requested_by": args.by}
-    found = texts | covers | _period(args, zone, now) | {"rrule": _rule(args.repeat), "exceptions": args.exceptions}
-    window = {name: value for name, value in found.items() if value} | {"timezone": zone.key}
+    fields = texts | covers | _period(args, zone, now) | {"rrule": _rule(args.repeat), "exceptions": args.exceptions}
+    window = {name: value for name, value in fields.items() if value} | {"timezone": zone.key}
     return window | ({"excuses_downtime": False} if args.not_excused else {})
 
 

@@ -53,8 +53,8 @@ def read(text: str, field: str, now: datetime, after: datetime) -> datetime:
         return now
     if re.match("[0-9]{4}", typed):
         with suppress(ValueError):
-            if 1970 < (found := parse_date(typed)).year < 9999:
-                return found
+            if 1970 < (parsed := parse_date(typed)).year < 9999:
+                return parsed
     parts = _TYPED.fullmatch(typed)
     if not typed or parts is None or parts["day"] not in (None, *_NEAR, *_WEEKDAYS):
         raise InputError(field, text, _ALLOWED)
@@ -77,8 +77,8 @@ def past_moment(text: str, field: str, zone: ZoneInfo, now: float) -> int:
     if has_unit(text):
         return int(now - read_duration(text, field))
     wall = local(now, zone)
-    found = read(text, field, wall, wall - timedelta(days=7 if text[:1].isalpha() else 1))
-    return int(found.timestamp() if found.tzinfo else earliest(found, zone))
+    moment = read(text, field, wall, wall - timedelta(days=7 if text[:1].isalpha() else 1))
+    return int(moment.timestamp() if moment.tzinfo else earliest(moment, zone))
 
 
 def length_of(text: str) -> timedelta:

@@ -92,12 +92,12 @@ def _add_common(name: str, verb: argparse.ArgumentParser) -> None:
 def _add(api: Api, args: argparse.Namespace) -> int:
     zone = zone_named(args.zone)
     window = planning.window_of(args, zone, time.time())
-    found = _one(_post(api, f"{_WINDOWS}/preview", window))
-    for line in () if args.json else reports.preview(found, zone):
+    preview = _one(_post(api, f"{_WINDOWS}/preview", window))
+    for line in () if args.json else reports.preview(preview, zone):
         print_line(line)
-    for line in reports.warnings(found):
+    for line in reports.warnings(preview):
         print_progress(line)
-    if not found["periods"] and not args.dry_run:
+    if not preview["periods"] and not args.dry_run:
         allowed = "an end in the future: this window is over already"
         advice = "Choose a time in the future"
         raise InputError("--until", window["stop"], allowed, problem="{value} is in the past", advice=advice)
@@ -105,7 +105,7 @@ def _add(api: Api, args: argparse.Namespace) -> int:
     for warning in (saved or {}).get("warnings", ()):
         print_progress(f"warning: {warning}")
     if args.json:
-        show_json({"window": saved or window, "preview": found})
+        show_json({"window": saved or window, "preview": preview})
     else:
         print_line("nothing is saved" if saved is None else f"saved as {saved['id']}{', active now' * saved['active']}")
     return DONE
@@ -128,13 +128,13 @@ def _list(api: Api, args: argparse.Namespace) -> int:
 def _show(api: Api, args: argparse.Namespace) -> int:
     window = _one(api.call("GET", _path(args.ids[0])))
     written = {name: value for name, value in window.items() if name not in SERVER_FIELDS}
-    found = _one(_post(api, f"{_WINDOWS}/preview", written)) if window["next"] else None
+    preview = _one(_post(api, f"{_WINDOWS}/preview", written)) if window["next"] else None
     if args.json:
-        show_json({"window": window, "preview": found})
+        show_json({"window": window, "preview": preview})
         return DONE
     zone = zone_named(args.zone)
     details = reports.details(DisplayNames(api).replace_ids(window), zone)
-    print_line("\n".join([*details, *(reports.preview(found, zone) if found else ())]))
+    print_line("\n".join([*details, *(reports.preview(preview, zone) if preview else ())]))
     return DONE
 
 
@@ -166,16 +166,16 @@ def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
     body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
-    found = _post(api, _CALENDAR, body | planning.coverage_of(args)).require_success().json()["data"]
+    results = _post(api, _CALENDAR, body | planning.coverage_of(args)).require_success().json()["data"]
     if args.json:
-        show_json(found)
+        show_json(results)
     else:
         rows = [
             [" ".join(window.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")]
-            for window in found
+            for window in results
         ]
         print_line(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
-    return NOT_DONE if any(window["outcome"] == "refused" for window in found) else DONE
+    return NOT_DONE if any(window["outcome"] == "refused" for window in results) else DONE
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
@@ -192,8 +192,8 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
 
 
 def _one(response: ApiResponse) -> dict[str, Any]:
-    found: dict[str, Any] = response.require_success().json()["data"][0]
-    return found
+    first: dict[str, Any] = response.require_success().json()["data"][0]
+    return first
 
 
 _VERBS: dict[str, tuple[Verb, str]] = {

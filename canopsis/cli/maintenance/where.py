@@ -40,12 +40,12 @@ def read_coverage(names: Sequence[str], where: str | None) -> dict[str, Any]:
     exact = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
     patterns = [search.like(component=host, resource=service) for host, service in pairs if "*" in f"{host}{service}"]
     patterns += [] if where is None else [_search_pattern(where)]
-    found = {
+    coverage = {
         "hosts": [host for host, service in exact if service is None],
         "entities": [id_of(host, service) for host, service in exact if service is not None],
         "pattern": {"$or": patterns} if len(patterns) > 1 else next(iter(patterns), None),
     }
-    return {name: value for name, value in found.items() if value}
+    return {name: value for name, value in coverage.items() if value}
 
 
 def _search_pattern(text: str) -> dict[str, Any]:
@@ -61,9 +61,9 @@ def _search_pattern(text: str) -> dict[str, Any]:
 
 
 def _pattern(query: CoverageQuery) -> dict[str, Any]:
-    found = query.pattern("", ())
-    parts = [*found.pop("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    pattern = query.pattern("", ())
+    parts = [*pattern.pop("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
     parts += [{"$nor": [_pattern(exclusion) for exclusion in query.excluded]}] if query.excluded else []
     for part in parts:
-        found |= part if found.keys().isdisjoint(part) else {"$and": [*found.get("$and", ()), part]}
-    return found
+        pattern |= part if pattern.keys().isdisjoint(part) else {"$and": [*pattern.get("$and", ()), part]}
+    return pattern

@@ -28,13 +28,13 @@ class Delays(NamedTuple):
 
 def _compile(rule: DelayRule, _tables: Tables) -> Delays:
     given = {"problem_delay": rule.problem_delay, "resolve_delay": rule.resolve_delay}
-    found = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
-    if found == Delays():
+    delays = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
+    if delays == Delays():
         allowed = "a time such as 5m here, in resolve_delay, or in both"
         problem = "no delay is set"
         advice = "Set problem_delay, resolve_delay or both to a duration such as 5m"
         raise InputError("problem_delay", None, allowed, problem=problem, advice=advice)
-    return found
+    return delays
 
 
 KIND: RuleKind[DelayRule, Delays] = RuleKind(
@@ -53,7 +53,7 @@ def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> D
 
     Each delay comes from the first matching rule that sets it.
     """
-    found = [loaded.act for loaded in rules.matching(alarm, now)]
+    matching = [loaded.act for loaded in rules.matching(alarm, now)]
     return Delays(
-        *(next((delay for delay in column if delay is not None), None) for column in zip(*found, strict=True))
+        *(next((delay for delay in column if delay is not None), None) for column in zip(*matching, strict=True))
     )

@@ -89,16 +89,16 @@ def _describe(graph: Graph, member: MemberHealth) -> str:
 
 def _failing_checks(graph: Graph, service_id: str) -> list[str]:
     """Return the names of the first few checks that cause the state of a business service, at any depth."""
-    found: list[str] = []
+    checks: list[str] = []
     queue = [service_id]
     for name in queue:
-        if name not in graph.nodes or len(found) >= _MAX_NAMED:
+        if name not in graph.nodes or len(checks) >= _MAX_NAMED:
             continue
         node = graph.nodes[name]
         for key, (link, status) in _worst(node, _MAX_NAMED):
             child = link.member.business_service
             if status in node.causes and not child:
-                found.append(_name(graph, key, link, status))
+                checks.append(_name(graph, key, link, status))
             elif status in node.causes and child not in queue:
                 queue.append(child)
-    return list(dict.fromkeys(found))[:_MAX_NAMED]
+    return list(dict.fromkeys(checks))[:_MAX_NAMED]

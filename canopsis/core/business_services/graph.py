@@ -304,22 +304,22 @@ class Graph:
 
     def containing(self, nodes: Iterable[Node]) -> set[Node]:
         """Return ``nodes`` and all business services that contain one of them, at any depth."""
-        found = set(nodes)
-        queue = [node for node in found if node.parents]
+        reached = set(nodes)
+        queue = [node for node in reached if node.parents]
         for node in queue:
-            new = {link.node for link in node.parents} - found
-            found |= new
+            new = {link.node for link in node.parents} - reached
+            reached |= new
             queue += new
-        return found
+        return reached
 
     def contained(self, top: Node) -> set[Node]:
         """Return ``top`` and all business services that it contains, at any depth."""
-        found, queue = {top}, [top] if top.level > 1 else []
+        reached, queue = {top}, [top] if top.level > 1 else []
         for node in queue:
-            new = {self.nodes[name] for name in node.definition.children() if name in self.nodes} - found
-            found |= new
+            new = {self.nodes[name] for name in node.definition.children() if name in self.nodes} - reached
+            reached |= new
             queue += new
-        return found
+        return reached
 
     def entities_of(self, node: Node) -> Iterator[tuple[str, Link, Status]]:
         """Yield each entity that is a direct member of the business service ``node``."""

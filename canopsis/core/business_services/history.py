@@ -132,12 +132,12 @@ def version_at(versions: Sequence[Version], moment: float) -> Version:
 
 def outages(pieces: Iterable[Piece]) -> list[list[Piece]]:
     """Group adjacent periods of downtime into outages."""
-    found: list[list[Piece]] = []
+    runs: list[list[Piece]] = []
     for piece in pieces:
         if piece.category != "down":
             continue
-        if found and found[-1][-1].stop == piece.start:
-            found[-1].append(piece)
+        if runs and runs[-1][-1].stop == piece.start:
+            runs[-1].append(piece)
         else:
-            found.append([piece])
-    return found
+            runs.append([piece])
+    return runs

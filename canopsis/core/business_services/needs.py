@@ -55,12 +55,12 @@ def parse_amount(given: int | str, field: str, lightest: Weight = 1) -> Amount:
         return Amount("all but", minimum=minimum) if text == "all" else Amount("count", minimum)
     if field == "needs" and text in ("exactly one", "none"):
         return Amount("none") if text == "none" else Amount("exactly one")
-    if found := _AMOUNT.fullmatch(text):
-        if found["spare"]:
-            return Amount("all but", int(found["spare"]), minimum)
-        if found["count"] and int(found["count"]):
-            return Amount("count", int(found["count"]))
-        if found["percent"] and 0 < (percent := Fraction(found["percent"].replace(",", "."))) <= 100:
+    if match := _AMOUNT.fullmatch(text):
+        if match["spare"]:
+            return Amount("all but", int(match["spare"]), minimum)
+        if match["count"] and int(match["count"]):
+            return Amount("count", int(match["count"]))
+        if match["percent"] and 0 < (percent := Fraction(match["percent"].replace(",", "."))) <= 100:
             # An integer is much faster to hash and to compare.
             return Amount("percent", int(percent) if percent.denominator == 1 else percent)
     raise InputError(field, given, AMOUNTS + ("; also exactly one, or none" if field == "needs" else ""))

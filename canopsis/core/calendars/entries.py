@@ -101,21 +101,21 @@ def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
 
     Recurring entries give their times as local text, which is read in ``zone``.
     """
-    found = (
+    moment = (
         datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
     )
-    if found is None or found.tzinfo is None:
+    if moment is None or moment.tzinfo is None:
         allowed = "a time from 1970 to 2198"
         problem = "{value} is not a supported time"
         advice = "Give the event a start and an end from 1970 to 2198, with a time zone"
         raise InputError(field, given, allowed, problem=problem, advice=advice)
-    return found
+    return moment
 
 
 def uid_of(event: str) -> str:
     """Return the UID from the text of a VEVENT, or the entire text if it has no UID."""
-    found = _UID.search(event)
-    return (found and found[1].rstrip()) or event
+    match = _UID.search(event)
+    return (match and match[1].rstrip()) or event
 
 
 def times_in(event: str) -> dict[str, Any]:

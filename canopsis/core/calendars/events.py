@@ -244,15 +244,15 @@ def _stamp(text: str) -> datetime | None:
 
 
 def _one(event: Component, name: str) -> Any:  # noqa: ANN401 - each property has its type
-    found = event.get(name)
-    if isinstance(found, list):
-        raise InputError(name, f"{len(found)} lines", "one line in an event", problem=f"it appears {len(found)} times")
-    return found
+    value = event.get(name)
+    if isinstance(value, list):
+        raise InputError(name, f"{len(value)} lines", "one line in an event", problem=f"it appears {len(value)} times")
+    return value
 
 
 def _zone(line: Any) -> str | None:  # noqa: ANN401 - each property has its type
-    found = line.params.get(ZONE)
-    return ",".join(found) if isinstance(found, list) else found
+    name = line.params.get(ZONE)
+    return ",".join(name) if isinstance(name, list) else name
 
 
 def _check_value(name: str, value: object) -> date:

@@ -44,10 +44,10 @@ class Observance:
 
     def offset(self, name: str) -> timedelta:
         """Parse the UTC offset in the property ``name``, which is TZOFFSETFROM or TZOFFSETTO. Raises ValueError."""
-        found = _OFFSET.fullmatch("".join(self.values(name)))
-        if found is None:
+        match = _OFFSET.fullmatch("".join(self.values(name)))
+        if match is None:
             raise ValueError(name)
-        return timedelta(hours=int(found[2]), minutes=int(found[3])) * (-1 if found[1] == "-" else 1)
+        return timedelta(hours=int(match[2]), minutes=int(match[3])) * (-1 if match[1] == "-" else 1)
 
     def onsets(self, years: range) -> Iterator[datetime]:
         """Yield the UTC times at which this standard or daylight time begins. Raises ValueError, InputError.

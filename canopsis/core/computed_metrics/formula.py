@@ -115,12 +115,12 @@ def _aggregate(name: str, numbers: Sequence[float], node: ast.expr) -> float:
 
 def _single(term: _Term, node: ast.expr) -> Formula:
     def one(values: Values) -> float:
-        found = term(values)
-        if not found:
+        results = term(values)
+        if not results:
             raise NoValueError(f"{ast.unparse(node)} has no recent value; check its source")
-        if len(found) > 1:
+        if len(results) > 1:
             name = ast.unparse(node)
-            raise NoValueError(f"{name} has {len(found)} values: combine them, as in sum({name}) or avg({name})")
-        return found[0]
+            raise NoValueError(f"{name} has {len(results)} values: combine them, as in sum({name}) or avg({name})")
+        return results[0]
 
     return one

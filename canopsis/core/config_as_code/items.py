@@ -36,8 +36,8 @@ class Item(NamedTuple):
 
     @property
     def id(self) -> str:
-        found: str = self.fields["id"]
-        return found
+        item_id: str = self.fields["id"]
+        return item_id
 
     @property
     def document(self) -> dict[str, Any]:
@@ -75,11 +75,11 @@ def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
 
 @cache
 def defaults_of(struct: type[msgspec.Struct]) -> dict[str, Any]:
-    found = {
+    defaults = {
         field.encode_name: field.default if field.default_factory is msgspec.NODEFAULT else field.default_factory()
         for field in msgspec.structs.fields(struct)
     }
-    return {name: value for name, value in found.items() if value is not msgspec.NODEFAULT}
+    return {name: value for name, value in defaults.items() if value is not msgspec.NODEFAULT}
 
 
 def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) -> dict[str, Any]:

@@ -27,7 +27,7 @@ def find_cycle_link(parents: Mapping[str, Collection[str]], new: Collection[Pare
 
 def find_closing_links(parents: Mapping[str, Collection[str]]) -> list[ParentLink]:
     """Return (child, parent) links whose removal would break every cycle in the host graph ``parents``."""
-    found = []
+    closing = []
     visited: set[str] = set()
     for start in parents:
         # The hosts from the start up to the current one, each with the parents that are still to be followed.
@@ -39,11 +39,11 @@ def find_closing_links(parents: Mapping[str, Collection[str]]) -> list[ParentLin
             if parent is None:
                 path.popitem()
             elif parent in path:
-                found.append((child, parent))
+                closing.append((child, parent))
             elif parent in parents and parent not in visited:
                 visited.add(parent)
                 path[parent] = iter(parents[parent])
-    return found
+    return closing
 
 
 def _cycle(graph: Mapping[str, set[str]]) -> list[ParentLink]:

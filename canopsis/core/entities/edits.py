@@ -97,14 +97,14 @@ def as_parent(name: str) -> str:
 def _resolve_entity_id(component: object, resource: object, entity_id: object) -> str:
     if entity_id is None:
         return id_of(_name("component", "" if component is None else component), _optional("resource", resource))
-    found = _canonical(entity_id) if isinstance(entity_id, str) else ""
-    if found != entity_id or not found:
+    resolved = _canonical(entity_id) if isinstance(entity_id, str) else ""
+    if resolved != entity_id or not resolved:
         raise InputError("entity_id", entity_id, _IDS)
-    if (component, resource) != (None, None) and _resolve_entity_id(component, resource, None) != found:
+    if (component, resource) != (None, None) and _resolve_entity_id(component, resource, None) != resolved:
         allowed = "the id of the component and resource beside it, or none"
         problem = "{value} does not match the given component and resource"
         raise InputError("entity_id", entity_id, allowed, problem=problem, advice="Correct or remove entity_id")
-    return found
+    return resolved
 
 
 def _canonical(entity_id: str) -> str:
@@ -115,10 +115,10 @@ def _canonical(entity_id: str) -> str:
 
 
 def _name(field: str, value: object) -> str:
-    found = value if is_name(value) else name_of(value) if isinstance(value, str) else ""
-    if not found:
+    name = value if is_name(value) else name_of(value) if isinstance(value, str) else ""
+    if not name:
         raise InputError(field, value, NAMES)
-    return found
+    return name
 
 
 def _optional(field: str, value: object) -> str | None:
@@ -137,10 +137,10 @@ def _tags(field: str, value: object) -> list[str] | None:
 
 
 def _parents(field: str, value: object) -> list[str] | None:
-    found = {name_of(host_named(name)) for name in _names(field, value, MAX_PARENTS)}
-    if "" in found:
+    parents = {name_of(host_named(name)) for name in _names(field, value, MAX_PARENTS)}
+    if "" in parents:
         raise InputError(field, value, "hosts, each by its name or as component:NAME")
-    return sorted(found) or None
+    return sorted(parents) or None
 
 
 def _parse_enabled(field: str, value: object) -> bool | None:
@@ -162,10 +162,10 @@ _READERS: Mapping[str, Callable[[str, object], object]] = {
 def _infos(given: object) -> Facts:
     if not isinstance(given, dict):
         raise InputError(INFOS, given, "an object with a value for each name; null as a value removes that info")
-    found = {_fact(name): _info(name, value) for name, value in given.items()}
-    if len(found) > MAX_INFOS:
-        check_count(found)
-    return found
+    infos = {_fact(name): _info(name, value) for name, value in given.items()}
+    if len(infos) > MAX_INFOS:
+        check_count(infos)
+    return infos
 
 
 def check_count(facts: Facts) -> None:
@@ -185,9 +185,9 @@ def _info(name: str, value: object) -> Info | None:
     # Check the common cases first: a large import has millions of values.
     if value is None or (type(value) is str and value.isascii() and len(value) <= MAX_INFO):
         return value
-    found = info_of(value)
-    if found is None:
+    info = info_of(value)
+    if info is None:
         raise InputError(INFO + name, value, INFO_VALUES)
-    if isinstance(found, list):
-        return list(map(replace_surrogates, found))
-    return replace_surrogates(found) if isinstance(found, str) else found
+    if isinstance(info, list):
+        return list(map(replace_surrogates, info))
+    return replace_surrogates(info) if isinstance(info, str) else info

@@ -54,16 +54,16 @@ class Difference(msgspec.Struct):
 def flat(known: KnownEntity) -> Facts:
     """Return an entity's non-default attributes as a flat dict, with keys such as ``infos.site``."""
     named = {"team": known.team, "owner": known.owner, "tags": sorted(known.tags), "parents": sorted(known.parents)}
-    found: Facts = {} if known.enabled else {"enabled": False}
-    found |= {name: value for name, value in named.items() if value}
-    return found | {INFO + name: value for name, value in known.infos.items() if value is not None}
+    flattened: Facts = {} if known.enabled else {"enabled": False}
+    flattened |= {name: value for name, value in named.items() if value}
+    return flattened | {INFO + name: value for name, value in known.infos.items() if value is not None}
 
 
 def nest_infos(facts: Facts) -> dict[str, Any]:
     """Convert flat entity attributes to the format of requests and files, where ``infos`` is a nested object."""
     infos = {name.removeprefix(INFO): value for name, value in facts.items() if name.startswith(INFO)}
-    found = {name: value for name, value in facts.items() if not name.startswith(INFO)}
-    return found | ({"infos": infos} if infos else {})
+    nested = {name: value for name, value in facts.items() if not name.startswith(INFO)}
+    return nested | ({"infos": infos} if infos else {})
 
 
 def differences(before: Facts, after: Facts) -> list[Difference]:

@@ -54,8 +54,8 @@ class Append(_Action, tag="append"):
         target, value = Target(self.field, f"{where}.field"), self.value
 
         def apply(draft: EventDraft) -> None:
-            found = _list_at(draft, target)
-            draft.write(target, found if value in found else [*found, value])
+            items = _list_at(draft, target)
+            draft.write(target, items if value in items else [*items, value])
 
         return apply
 
@@ -75,12 +75,12 @@ class Remove(_Action, tag="remove"):
 
 def _list_at(draft: EventDraft, target: Target) -> list[Any]:
     try:
-        found = draft.read(target.path)
+        value = draft.read(target.path)
     except RuleFailure:
         return []
-    if not isinstance(found, list):
-        raise RuleFailure(f"{target.path}: {shorten(found)} is not a list; choose a field that holds one")
-    return found
+    if not isinstance(value, list):
+        raise RuleFailure(f"{target.path}: {shorten(value)} is not a list; choose a field that holds one")
+    return value
 
 
 class Copy(_Action, tag="copy", rename={"source": "from"}):

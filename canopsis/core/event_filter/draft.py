@@ -121,7 +121,7 @@ class EventDraft:
 
 
 def _validate_info(target: Target, value: object) -> object:
-    found = info_of(value)
-    if found is None:
+    info = info_of(value)
+    if info is None:
         raise RuleFailure(f"{target.path}: {value!r:.80} is not valid. Use {INFO_VALUES}.")
-    return found
+    return info

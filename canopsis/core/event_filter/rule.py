@@ -212,8 +212,8 @@ def explain(filters: Filters, event: Event, now: float, known: KnownEntity = UNK
         before = result.event
     final_event = verdict.event
     outcome = "dropped" if verdict.dropped else "forwarded" if final_event.entity_id == event.entity_id else "moved"
-    found: dict[str, Any] = {"outcome": outcome, "event": to_document(final_event), "trail": trail}
-    return found | ({"reason": verdict.reason} if verdict.reason else {})
+    explanation: dict[str, Any] = {"outcome": outcome, "event": to_document(final_event), "trail": trail}
+    return explanation | ({"reason": verdict.reason} if verdict.reason else {})
 
 
 def _changes(before: Event, after: Event) -> dict[str, Any]:

@@ -81,11 +81,11 @@ class EventType:
 
 def fields_of(types: Iterable[EventType]) -> dict[str, Field]:
     """Collect the fields of event types by name. Raise ValueError if two types define a field differently."""
-    found: dict[str, Field] = {}
+    by_name: dict[str, Field] = {}
     for declared in types:
         for name, own in declared.fields.items():
-            if not own.is_variant and found.setdefault(name, own) != own:
+            if not own.is_variant and by_name.setdefault(name, own) != own:
                 raise ValueError(
                     f"the field {name} of {declared.name} differs in another event type: give it a name of its own"
                 )
-    return found
+    return by_name

@@ -89,12 +89,12 @@ def _measure_number(value: float, path: str) -> int:
 
 
 def _sanitise_items(value: dict[Any, Any], path: str, depth: int, warnings: Warnings) -> list[tuple[str, Any]]:
-    found = []
+    sanitised = []
     for key, item in value.items():
         name = _sanitise_key(key, path or "extra", warnings)
         if name is not None:
-            found.append((name, _sanitise(item, f"{path}.{name}" if path else name, depth + 1, warnings)))
-    return found
+            sanitised.append((name, _sanitise(item, f"{path}.{name}" if path else name, depth + 1, warnings)))
+    return sanitised
 
 
 def _sanitise_key(key: object, path: str, warnings: Warnings) -> str | None:
@@ -136,7 +136,7 @@ def _sanitise_number(value: float, path: str, warnings: Warnings) -> object:
 
 
 def fix_unicode_or_warn(path: str, text: str, warnings: Warnings) -> str:
-    found = replace_surrogates(text)
-    if found != text:
+    repaired = replace_surrogates(text)
+    if repaired != text:
         warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD replaces the invalid bytes")
-    return found
+    return repaired

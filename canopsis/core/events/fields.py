@@ -193,10 +193,10 @@ def source_type(value: object, warnings: Warnings) -> str | None:
 
 
 def state(value: object, _warnings: Warnings) -> int:
-    found = _digit(value, 3)
-    if found is None:
+    number = _digit(value, 3)
+    if number is None:
         raise InvalidEvent("state", value, _STATES)
-    return found
+    return number
 
 
 def rescale_state(state: int, scale: object) -> int:
@@ -223,11 +223,11 @@ def is_scale(text: str) -> bool:
 
 def state_type(value: object, warnings: Warnings) -> int:
     """Parse a state type: 0 (soft) or 1 (hard). An invalid value counts as hard."""
-    found = _STATE_TYPES.get(value.lower()) if type(value) is str else _digit(value, 1)
-    if found is None:
+    number = _STATE_TYPES.get(value.lower()) if type(value) is str else _digit(value, 1)
+    if number is None:
         warnings.add("state_type", value, "is taken as 1 (hard)", "0 (soft) or 1 (hard)")
         return 1
-    return found
+    return number
 
 
 _STATE_TYPES = {"0": 0, "soft": 0, "1": 1, "hard": 1, "": 1}
@@ -237,10 +237,10 @@ def flag_check(field: str) -> FieldCheck:
     """Return a validator for a boolean field. It also accepts 0, 1 and strings, as scripts send them."""
 
     def check(value: object, warnings: Warnings) -> bool:
-        found = _FLAGS.get(str(value).lower()) if isinstance(value, int | str) else None
-        if found is None:
+        flag = _FLAGS.get(str(value).lower()) if isinstance(value, int | str) else None
+        if flag is None:
             warnings.add(field, value, "is taken as false", "true or false")
-        return bool(found)
+        return bool(flag)
 
     return check
 
@@ -249,8 +249,8 @@ _FLAGS = {"true": True, "1": True, "false": False, "0": False, "": False}
 
 
 def _digit(value: object, maximum: int) -> int | None:
-    if type(value) is str and (found := _DIGIT.fullmatch(value)) is not None:
-        value = int(found[1])
+    if type(value) is str and (match := _DIGIT.fullmatch(value)) is not None:
+        value = int(match[1])
     if (type(value) is int or type(value) is float) and 0 <= value <= maximum and value == int(value):
         return int(value)
     return None

@@ -83,16 +83,16 @@ class Range:
     @classmethod
     def parse(cls, text: str, field: str = "range") -> Range:
         """Parse a Nagios range such as ``10:20``. Raise InvalidEvent for ``field`` if it is invalid."""
-        found = _WHOLE_RANGE.fullmatch(text)
-        if found is None or not (found["colon"] or found["end"]):
+        match = _WHOLE_RANGE.fullmatch(text)
+        if match is None or not (match["colon"] or match["end"]):
             raise InvalidEvent(field, text, _RANGES)
-        start = float("-inf") if found["start"] == "~" else _number(found["start"] or "0")
-        end = _number(found["end"]) if found["end"] else float("inf")
+        start = float("-inf") if match["start"] == "~" else _number(match["start"] or "0")
+        end = _number(match["end"]) if match["end"] else float("inf")
         if not start <= end:
             allowed = f"{_RANGES}; the first number is not above the second"
             problem = "{value} starts above its end"
             raise InvalidEvent(field, text, allowed, problem=problem, advice="Put the lower number first")
-        return cls(start, end, found["inside"] is not None)
+        return cls(start, end, match["inside"] is not None)
 
     def contains(self, value: float) -> bool:
         return self.start <= value <= self.end
@@ -118,12 +118,12 @@ def parse(text: object, warnings: Warnings) -> list[PerfData]:
     items: list[PerfData] = []
     at = _after_gap(text, 0)
     while at < len(text):
-        found = _NAGIOS_ITEM.match(text, at)
-        item = _nagios_item(found) if found is not None else None
-        if found is None or item is None or len(items) == MAX_ITEMS:
+        match = _NAGIOS_ITEM.match(text, at)
+        item = _nagios_item(match) if match is not None else None
+        if match is None or item is None or len(items) == MAX_ITEMS:
             return items + _LenientParser(text, warnings).items(at, MAX_ITEMS - len(items))
         items.append(item)
-        at = _after_gap(text, found.end())
+        at = _after_gap(text, match.end())
     return items
 
 
@@ -144,8 +144,8 @@ class _LenientParser:
                     "perf_data", text[at : at + 80], "and what follows is left out", f"at most {MAX_ITEMS} values"
                 )
                 return items
-            found = _NAGIOS_ITEM.match(text, at)
-            end, item = self._item(found) if found else self._malformed_item(at)
+            match = _NAGIOS_ITEM.match(text, at)
+            end, item = self._item(match) if match else self._malformed_item(at)
             if item is not None:
                 items.append(item)
             at = _after_gap(text, end)
@@ -194,18 +194,18 @@ class _LenientParser:
 
     def _value(self, metric: str, segment: str, *, bare: bool) -> PerfData | None:
         number, *rest = segment.split(";")
-        found = _VALUE.fullmatch(number)
-        if found is None or len(found["unit"] or "") > MAX_UNIT:
+        match = _VALUE.fullmatch(number)
+        if match is None or len(match["unit"] or "") > MAX_UNIT:
             self._warnings.add("perf_data", f"{metric}={segment}", "is left out", _SYNTAX)
             return None
-        if found["value"] is None:
+        if match["value"] is None:
             return None
-        value = _number(found["value"])
-        unit = found["unit"]
+        value = _number(match["value"])
+        unit = match["unit"]
         if bare and unit is None:
             metric, unit = _split(metric)
         if not _is_finite(value):
-            self._warnings.add(f"perf_data {metric} value", found["value"], "is left out", "a finite number")
+            self._warnings.add(f"perf_data {metric} value", match["value"], "is left out", "a finite number")
             return None
         parts = [self._part(metric, name, text, unit) for name, text in zip(_PARTS, rest, strict=False)]
         if any(rest[len(_PARTS) :]):
@@ -246,8 +246,8 @@ _BOUNDS = frozenset({"min", "max"})
 
 
 def _match_end(pattern: re.Pattern[str], text: str, at: int) -> int:
-    found = pattern.match(text, at)
-    return found.end() if found else at
+    match = pattern.match(text, at)
+    return match.end() if match else at
 
 
 def _after_gap(text: str, at: int) -> int:
@@ -280,8 +280,8 @@ def _nagios_item(found: re.Match[str]) -> PerfData | None:
 
 def _split(metric: str) -> tuple[str, str | None]:
     """Split an unquoted label such as ``time[ms]`` into the metric name and the unit."""
-    found = _BARE_UNIT.fullmatch(metric)
-    return (found[1], found[2]) if found else (metric, None)
+    match = _BARE_UNIT.fullmatch(metric)
+    return (match[1], match[2]) if match else (metric, None)
 
 
 def _is_valid(item: PerfData, warn: str | None, crit: str | None) -> bool:
@@ -433,10 +433,10 @@ def _array_range(value: object, index: int, key: str) -> str | None:
     if type(value) in {float, int}:
         value = number_text(_array_number(value, index, key))
     if type(value) is str and len(value) <= 255:
-        found = _range_text(value)
-        if found is None:
+        text = _range_text(value)
+        if text is None:
             Range.parse(value, f"perf_data_array[{index}].{key}")
-        return found
+        return text
     raise _item_error(index, key, value, _RANGES)
 
 
@@ -445,12 +445,12 @@ def _array_bound(value: object, index: int, key: str) -> float | None:
 
 
 def _array_type(value: object, index: int) -> MetricType:
-    found = _TYPES.get(value) if type(value) is str else None
+    metric_type = _TYPES.get(value) if type(value) is str else None
     if value is None:
         return "GAUGE"
-    if found is None:
+    if metric_type is None:
         raise _item_error(index, "type", value, "GAUGE, COUNTER, DERIVE or ABSOLUTE")
-    return found
+    return metric_type
 
 
 _NOT_KNOWN = (None, "")

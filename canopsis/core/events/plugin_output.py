@@ -37,5 +37,5 @@ def parse_output(text: str) -> PluginOutput:
 
 
 def _split_perf_data(text: str) -> tuple[str, str]:
-    found = _PERF_DATA.search(text)
-    return (text, "") if found is None else (text[: found.start()], text[found.end() :])
+    match = _PERF_DATA.search(text)
+    return (text, "") if match is None else (text[: match.start()], text[match.end() :])

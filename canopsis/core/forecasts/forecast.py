@@ -101,12 +101,12 @@ def build_forecast(host: str, limit: Limit, age: float = 0.0) -> Forecast:
 
 def soonest_first(forecasts: Iterable[Forecast]) -> list[Forecast]:
     """Sort forecasts by time left, and drop duplicates, which occur because every host reports the same queues."""
-    found: dict[tuple[str, str], Forecast] = {}
+    soonest: dict[tuple[str, str], Forecast] = {}
     for forecast in sorted(
         forecasts, key=lambda forecast: (forecast.left is None, forecast.left, forecast.host, forecast.subject)
     ):
-        found.setdefault((forecast.host, forecast.subject), forecast)
-    return list(found.values())
+        soonest.setdefault((forecast.host, forecast.subject), forecast)
+    return list(soonest.values())
 
 
 def _span(seconds: float) -> str:

@@ -52,9 +52,9 @@ def shift_history(hours: Hours, passed: int) -> list[float | None]:
 
 def add_measurement(hours: Hours, passed: int, free: float) -> list[float | None]:
     """Add a measurement of free capacity to an hourly history, ``passed`` hours after the previous one."""
-    found = shift_history(hours, passed) or [None]
-    found[0] = free if found[0] is None else min(found[0], free)
-    return found
+    shifted = shift_history(hours, passed) or [None]
+    shifted[0] = free if shifted[0] is None else min(shifted[0], free)
+    return shifted
 
 
 def seconds_left(hours: Hours) -> float | None:
@@ -65,8 +65,8 @@ def seconds_left(hours: Hours) -> float | None:
     if free <= 0:
         return 0.0
     # Skip the daily scale if more is free now than at any time yesterday: somebody has freed space.
-    found = [_seconds_left_at_scale(hours, scale) for scale in SCALES if scale.hours == 1 or free <= max(yesterday)]
-    return min((each for each in found if each is not None), default=None)
+    estimates = [_seconds_left_at_scale(hours, scale) for scale in SCALES if scale.hours == 1 or free <= max(yesterday)]
+    return min((each for each in estimates if each is not None), default=None)
 
 
 def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:
@@ -96,8 +96,8 @@ def _periods(hours: Hours, length: int) -> list[float | None]:
 
 def _complete(periods: Hours, start: int, count: int) -> list[float]:
     """Return ``count`` consecutive values from index ``start``, or an empty list if any is missing."""
-    found = [period for period in periods[start : start + count] if period is not None]
-    return found if len(found) == count else []
+    complete = [period for period in periods[start : start + count] if period is not None]
+    return complete if len(complete) == count else []
 
 
 def _median_loss(periods: Sequence[float]) -> float:

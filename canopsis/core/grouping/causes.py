@@ -286,13 +286,13 @@ class CauseGraph:
             if edge.to in candidates or self._stays_grouped(node, edge.to, now):
                 members.setdefault(edge.to, []).append(node)
         inactive = {name: sum(not node.active for node in self._open_nodes(self._children[name])) for name in members}
-        return [bursts.Burst(self.nodes[name], found, inactive[name]) for name, found in members.items()]
+        return [bursts.Burst(self.nodes[name], followers, inactive[name]) for name, followers in members.items()]
 
     def _with_descendants(self, names: set[str]) -> set[str]:
-        found, fresh = set(names), names
-        while fresh := set[str]().union(*(self._children[name] for name in fresh)) - found:
-            found |= fresh
-        return found
+        reached, fresh = set(names), names
+        while fresh := set[str]().union(*(self._children[name] for name in fresh)) - reached:
+            reached |= fresh
+        return reached
 
     def _update_memberships(self, names: set[str]) -> set[str]:
         """Update the root cause of these alarms, then the group sizes of their old and new root causes."""

@@ -99,12 +99,12 @@ class CompiledGroupingRule:
 
         List fields such as tags give one tuple per combination. If any field is empty, the result is empty.
         """
-        found: list[tuple[Hashable, ...]] = [()]
+        combinations: list[tuple[Hashable, ...]] = [()]
         for read in self.readers:
             value = read(alarm)
             items = [item for item in (value if isinstance(value, list) else [value]) if _is_key_value(item)]
-            found = [(*key, item) for key in found for item in items][:MAX_KEYS]
-        return found
+            combinations = [(*key, item) for key in combinations for item in items][:MAX_KEYS]
+        return combinations
 
 
 def _is_key_value(value: object) -> bool:

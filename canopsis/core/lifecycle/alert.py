@@ -83,17 +83,17 @@ def regroup_alert(opened: dict[str, Any]) -> tuple[str, dict[str, Any]]:
 
 
 def _values_set_by_steps(change: Change) -> dict[str, Any]:
-    found: dict[str, Any] = {}
+    values: dict[str, Any] = {}
     for step in change.steps:
         name = _FIELD_BY_STEP_TYPE.get(step.type)
         if name is not None and step.value != getattr(change.alarm, name):
-            found |= {name: step.value, "output": step.message}
-    return found
+            values |= {name: step.value, "output": step.message}
+    return values
 
 
 def published_fields(alarm: Alarm) -> dict[str, Any]:
-    found: dict[str, Any] = to_builtins(dict(zip(_PUBLISHED_FIELDS, _published_values(alarm), strict=True)))
-    return found | _alert_fields(alarm) if alarm.alerts else found
+    fields: dict[str, Any] = to_builtins(dict(zip(_PUBLISHED_FIELDS, _published_values(alarm), strict=True)))
+    return fields | _alert_fields(alarm) if alarm.alerts else fields
 
 
 def _alert_fields(alarm: Alarm) -> dict[str, Any]:

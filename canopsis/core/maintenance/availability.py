@@ -91,7 +91,7 @@ def intervals(
     for counter, period in periods:
         transitions += [_Transition(period.start, counter, 1), _Transition(period.stop, counter, -1)]
 
-    found: list[Interval] = []
+    merged: list[Interval] = []
     current = dict.fromkeys(("open", "state", "marked", "excused", *_COUNTERS), 0)
     before = span.start
     for t, variable, value in [
@@ -107,13 +107,13 @@ def intervals(
             excused=bool(current["excused" if current["open"] else "excusing_windows"]),
             no_data=bool(silences) and current["silent_sources"] >= len(silences),
         )
-        if found and found[-1][2:] == interval[2:]:
-            found[-1] = found[-1]._replace(stop=until)
+        if merged and merged[-1][2:] == interval[2:]:
+            merged[-1] = merged[-1]._replace(stop=until)
         elif until > before:
-            found.append(interval)
+            merged.append(interval)
         current[variable] = current[variable] + value if variable in _COUNTERS else value
         before = until
-    return found
+    return merged
 
 
 def align(timeline: Sequence[Interval], other: Sequence[Interval]) -> Iterator[tuple[Interval, Interval]]:

@@ -59,11 +59,11 @@ def between(windows: Iterable[Window], since: float, until: float) -> Iterator[t
     by_schedule: dict[Schedule, list[Window]] = {}
     for window in windows:
         by_schedule.setdefault(schedule_of(window), []).append(window)
-    found = merge(
+    merged = merge(
         *(_periods_of(schedule, group, since) for schedule, group in by_schedule.items()),
         key=lambda pair: pair[0].start,
     )
-    return takewhile(lambda pair: pair[0].start < until, found)
+    return takewhile(lambda pair: pair[0].start < until, merged)
 
 
 def _periods_of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tuple[Period, Window]]:

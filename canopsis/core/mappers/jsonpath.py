@@ -55,18 +55,18 @@ class Path:
 
 
 def _parse_steps(text: str, where: str) -> tuple[Selector, ...]:
-    found: list[Selector] = []
+    selectors: list[Selector] = []
     at = 1
     while at < len(text):
         step = _STEP.match(text, at)
         if step is None:
             raise InputError(where, text, PATH_HINT)
         name, index, single, double, every = step.groups()
-        found.append(
+        selectors.append(
             None if every else int(index) if index else next(n for n in (name, single, double) if n is not None)
         )
         at = step.end()
-    return tuple(found)
+    return tuple(selectors)
 
 
 def _follow(value: Any, steps: Sequence[Selector]) -> object:  # noqa: ANN401 - any JSON value

@@ -144,16 +144,16 @@ def _text_getter(text: str, where: str) -> Getter:
 
 def _list_getter(items: list[Getter]) -> Getter:
     def get(subject: MappingInput) -> object:
-        found = (item(subject) for item in items)
-        return [each for each in found if each is not ABSENT and each is not None]
+        values = (item(subject) for item in items)
+        return [each for each in values if each is not ABSENT and each is not None]
 
     return get
 
 
 def _object_getter(members: dict[str, Getter]) -> Getter:
     def get(subject: MappingInput) -> object:
-        found = {name: member(subject) for name, member in members.items()}
-        return {name: value for name, value in found.items() if value is not ABSENT}
+        values = {name: member(subject) for name, member in members.items()}
+        return {name: value for name, value in values.items() if value is not ABSENT}
 
     return get
 
@@ -225,9 +225,9 @@ def _map_key(value: object) -> str:
 
 def _to_timestamp(value: object) -> object:
     """Convert a time to seconds since the epoch. Any other value is left for event validation to report."""
-    found = parse_iso_timestamp(value)
-    if found is not None:
-        return found
+    moment = parse_iso_timestamp(value)
+    if moment is not None:
+        return moment
     if isinstance(value, str) and _NUMBER.fullmatch(value):
         value = float(value)
     is_milliseconds = isinstance(value, (int, float)) and value >= _MIN_MILLISECOND_TIMESTAMP

@@ -151,9 +151,9 @@ def _run_tests(mapper: Mapper, act: CompiledMapper) -> None:
         checker.assert_equal("events", len(events), len(test.events))
         for number, (event, expected) in enumerate(zip(events, test.events, strict=True)):
             for name, value in expected.items():
-                found = patterns.reader(name)(event)
-                found = None if found is ABSENT else msgspec.to_builtins(found)
-                checker.assert_equal(f"events[{number}].{name}", found, value)
+                actual = patterns.reader(name)(event)
+                actual = None if actual is ABSENT else msgspec.to_builtins(actual)
+                checker.assert_equal(f"events[{number}].{name}", actual, value)
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,22 +42,22 @@ class Index:
 
     def places(self, subject: object) -> list[int]:
         """Return the sorted list indexes of the patterns that an event or alarm (``subject``) may match."""
-        found: set[int] = set(self._always)
+        matched: set[int] = set(self._always)
         for read, texts, values in self._field_tables:
             value = read(subject)
             if type(value) is str:
-                found.update(texts.get(value, ()))
+                matched.update(texts.get(value, ()))
             else:
-                _look_up(value, values, found)
+                _look_up(value, values, matched)
         for read, regexes, positions in self._searches:
             value = read(subject)
             for item in value if isinstance(value, list) else (value,):
                 if type(item) is str and (matching := regexes.matching(item)):
-                    found.update(positions[each] for each in matching)
+                    matched.update(positions[each] for each in matching)
         for matches, places in self._shared:
             if matches(subject):
-                found.update(places)
-        return sorted(found) if found else []
+                matched.update(places)
+        return sorted(matched) if matched else []
 
 
 def _field_tables(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:

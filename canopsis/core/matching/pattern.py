@@ -131,12 +131,12 @@ def reader(path: str) -> Reader:
     read_dotted_key, read_first = _top_level_reader(path), _top_level_reader(first)
 
     def read(subject: object) -> object:
-        if (found := read_dotted_key(subject)) is not ABSENT or (value := read_first(subject)) is ABSENT:
-            return found
+        if (actual := read_dotted_key(subject)) is not ABSENT or (value := read_first(subject)) is ABSENT:
+            return actual
         for name, remaining_path in steps:
-            found = _nested_field(value, remaining_path)
-            if found is not ABSENT:
-                return found
+            actual = _nested_field(value, remaining_path)
+            if actual is not ABSENT:
+                return actual
             value = _nested_field(value, name)
         return ABSENT
 
@@ -149,10 +149,10 @@ def _top_level_reader(name: str) -> Reader:
 
     def read(subject: object) -> object:
         kind = type(subject)
-        found = readers.get(kind)
-        if found is None:
-            found = readers[kind] = _reader_of(kind, name)
-        return found(subject)
+        read_field = readers.get(kind)
+        if read_field is None:
+            read_field = readers[kind] = _reader_of(kind, name)
+        return read_field(subject)
 
     return read
 
@@ -172,15 +172,15 @@ def _reader_of(kind: type, name: str) -> Reader:
 def _field(subject: object, name: str) -> object:
     # Check for dict first: isinstance(subject, Mapping) is slower than the rest of this function.
     if type(subject) is dict or (not isinstance(subject, msgspec.Struct) and isinstance(subject, Mapping)):
-        found, extra = subject.get(name, ABSENT), subject.get("extra")
+        value, extra = subject.get(name, ABSENT), subject.get("extra")
     elif isinstance(subject, msgspec.Struct):
-        found = getattr(subject, name) if name in subject.__struct_fields__ else ABSENT
+        value = getattr(subject, name) if name in subject.__struct_fields__ else ABSENT
         extra = getattr(subject, "extra", None)
     else:
         return ABSENT
-    if found is ABSENT and extra and isinstance(extra, Mapping):
+    if value is ABSENT and extra and isinstance(extra, Mapping):
         return extra.get(name, ABSENT)
-    return found
+    return value
 
 
 def _nested_field(value: object, name: str) -> object:
@@ -188,8 +188,8 @@ def _nested_field(value: object, name: str) -> object:
     if type(value) is dict and name in value:
         return value[name]
     if isinstance(value, list):
-        found = [inner for inner in (_nested_field(item, name) for item in value) if inner is not ABSENT]
-        return found or ABSENT
+        values = [inner for inner in (_nested_field(item, name) for item in value) if inner is not ABSENT]
+        return values or ABSENT
     return _field(value, name)
 
 
@@ -236,8 +236,8 @@ def _values_equal(found: object, value: object) -> bool:
 def _equals(operand: object, path: str) -> _Test:
     value = _scalar(operand, path)
     if type(value) is str:
-        return lambda found: found == value or (isinstance(found, list) and value in found)
-    return _for_any_item(lambda found: _values_equal(found, value))
+        return lambda actual: actual == value or (isinstance(actual, list) and value in actual)
+    return _for_any_item(lambda actual: _values_equal(actual, value))
 
 
 def _for_any_item(test: _Test) -> _Test:
@@ -257,8 +257,8 @@ def _one_of(operand: object, path: str) -> _Test:
     values = [_scalar(item, f"{path}[{index}]") for index, item in enumerate(operand)]
     plain = {value for value in values if type(value) is not bool}
     return _for_any_item(
-        lambda found: (
-            found in plain if type(found) in (str, int) else any(_values_equal(found, value) for value in values)
+        lambda actual: (
+            actual in plain if type(actual) in (str, int) else any(_values_equal(actual, value) for value in values)
         )
     )
 
@@ -274,7 +274,7 @@ def _not_one_of(operand: object, path: str) -> _Test:
 def _exists(operand: object, path: str) -> _Test:
     if type(operand) is not bool:
         raise InvalidPattern(path, operand, "true or false")
-    return lambda found: (found is not ABSENT and found is not None) == operand
+    return lambda actual: (actual is not ABSENT and actual is not None) == operand
 
 
 def _comparison(compare: Callable[[Any, Any], bool]) -> Callable[[object, str], _Test]:
@@ -285,19 +285,19 @@ def _comparison(compare: Callable[[Any, Any], bool]) -> Callable[[object, str], 
         if value is None or type(value) is bool:
             raise InvalidPattern(path, value, "a number or a text")
         kinds = (str,) if type(value) is str else (int, float)
-        return _for_any_item(lambda found: type(found) in kinds and compare(found, value))
+        return _for_any_item(lambda actual: type(actual) in kinds and compare(actual, value))
 
     return operator
 
 
 def _regex(operand: object, options: object, path: str) -> _Test:
     found_in = regex.compile(operand, path, options).found_in
-    return _for_any_item(lambda found: type(found) is str and found_in(found))
+    return _for_any_item(lambda actual: type(actual) is str and found_in(actual))
 
 
 def _like(operand: object, path: str) -> _Test:
     found_in = regex.compile_generated(wildcards.like(operand, path)).found_in
-    return _for_any_item(lambda found: type(found) is str and found_in(found))
+    return _for_any_item(lambda actual: type(actual) is str and found_in(actual))
 
 
 def _word(operand: object, path: str) -> _Test:
@@ -306,8 +306,8 @@ def _word(operand: object, path: str) -> _Test:
     # For ASCII text, ``in`` gives the same result much faster. A search may read every event in the log.
     is_plain, lower = word.isascii() and "*" not in word, word.lower()
     return _for_any_item(
-        lambda found: (
-            type(found) is str and (lower in found.lower() if is_plain and found.isascii() else found_in(found))
+        lambda actual: (
+            type(actual) is str and (lower in actual.lower() if is_plain and actual.isascii() else found_in(actual))
         )
     )
 
@@ -327,9 +327,9 @@ _OPERATORS: dict[str, Callable[[object, str], _Test]] = {
     "$like": _like,
     "$word": _word,
     "$exists": _exists,
-    "$gt": _comparison(lambda found, value: found > value),
-    "$gte": _comparison(lambda found, value: found >= value),
-    "$lt": _comparison(lambda found, value: found < value),
-    "$lte": _comparison(lambda found, value: found <= value),
+    "$gt": _comparison(lambda actual, value: actual > value),
+    "$gte": _comparison(lambda actual, value: actual >= value),
+    "$lt": _comparison(lambda actual, value: actual < value),
+    "$lte": _comparison(lambda actual, value: actual <= value),
 }
 _ALLOWED = _OPERATORS.keys() | {"$regex", "$options", "$not"}

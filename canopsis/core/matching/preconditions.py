@@ -39,8 +39,8 @@ def keys_of(pattern: Pattern, key_counts: Counter[Key]) -> frozenset[Key] | None
 
     Whatever matches the pattern has at least one of them. Return None if the pattern requires no exact value.
     """
-    found = list(_key_sets(pattern, key_counts))
-    return min(found, key=lambda keys: _weight(keys, key_counts)) if found else None
+    key_sets = list(_key_sets(pattern, key_counts))
+    return min(key_sets, key=lambda keys: _weight(keys, key_counts)) if key_sets else None
 
 
 def _weight(keys: frozenset[Key], key_counts: Counter[Key]) -> tuple[int, int]:

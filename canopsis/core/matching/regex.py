@@ -45,8 +45,8 @@ class Regex:
 
     def groups(self, value: str) -> dict[str, str] | None:
         """Return the named groups of the first match, omitting unmatched groups. Return None if there is no match."""
-        found = self._search(value)
-        return None if found is None else {name: text for name, text in found.groupdict().items() if text is not None}
+        match = self._search(value)
+        return None if match is None else {name: text for name, text in match.groupdict().items() if text is not None}
 
 
 def compile(text: object, path: str, options: object = "") -> Regex:
@@ -84,11 +84,11 @@ class RegexSet:
 
     def matching(self, text: str) -> list[int]:
         """Return the list indexes of the expressions that match anywhere in ``text``, in any order."""
-        found = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
+        positions = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
         for first, compiled in self._sets:
             if matches := compiled.Match(text):
-                found += [first + match for match in matches]
-        return found
+                positions += [first + match for match in matches]
+        return positions
 
     def _add(self, regexes: Sequence[Regex], first: int) -> None:
         compiled = re2.Set.SearchSet(_OPTIONS)

@@ -49,8 +49,8 @@ _BOOLEANS = {"yes": True, "true": True, "no": False, "false": False}
 def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]:
     """Parse a search into pairs of query parameter and value. ``names`` holds the parameters that it may use."""
     rest = []
-    for found in _TOKEN.finditer(text):
-        excludes, term, given, quoted, plain = found.groups()
+    for match in _TOKEN.finditer(text):
+        excludes, term, given, quoted, plain = match.groups()
         name = given if given in names else PARAMETER_ALIASES.get(given, (given or "").replace('"', ""))
         declared = declared_name(name, names)
         if excludes and NOT_PARAMETER in names:
@@ -59,7 +59,7 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
             words = (plain if quoted is None else quoted).split(",")
             yield name, ",".join(_parameter_value(name, names[declared], word) for word in words)
         else:
-            rest.append(found[0].replace('"', ""))
+            rest.append(match[0].replace('"', ""))
     if any(rest):
         yield TEXT_PARAMETER, " ".join(filter(None, rest))
 
@@ -71,12 +71,12 @@ def split_tag_terms(text: str) -> tuple[str, dict[str, list[str]]]:
     """
     rest = []
     by_name: dict[str, list[str]] = {}
-    for found in _TOKEN.finditer(text):
-        excludes, term, name = found[1], found[2], found[3] or ""
+    for match in _TOKEN.finditer(text):
+        excludes, term, name = match[1], match[2], match[3] or ""
         if not excludes and (name in _TAG_PREFIXES or name.startswith(f"{INFOS}.")):
             by_name.setdefault(name, []).append(term)
         else:
-            rest.append(found[0])
+            rest.append(match[0])
     return " ".join(rest), by_name
 
 

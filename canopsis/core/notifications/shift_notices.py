@@ -63,13 +63,13 @@ class ShiftNotice(NamedTuple):
 
 
 def list_primary_shifts(rota: Rota, since: float, until: float) -> list[PrimaryShift]:
-    found = []
+    primary = []
     for first, group in groupby(shifts.between(rota, since, until), lambda shift: shift.contacts[:1]):
         parts = list(group)
         if first:
             stop = parts[-1].stop if parts[-1].stop < until else inf
-            found.append(PrimaryShift(start=parts[0].start, stop=stop, rota=rota.id, contact=first[0]))
-    return found
+            primary.append(PrimaryShift(start=parts[0].start, stop=stop, rota=rota.id, contact=first[0]))
+    return primary
 
 
 def announce_handover(
@@ -163,9 +163,9 @@ def find_quiet_destinations(
     addresses: Sequence[str], directory: Directory, receivers: Mapping[str, Receiver], now: float
 ) -> dict[str, str]:
     """Resolve addresses to the destinations that carry shift notices, each with the kind of its notifier."""
-    found = {}
+    quiet = {}
     for name in directory.audience(addresses, (), now).destinations:
         receiver = find_receiver(name, receivers, directory.contacts)
         if receiver is not None and receiver.notifier in QUIET_NOTIFIERS:
-            found[name] = receiver.notifier
-    return found
+            quiet[name] = receiver.notifier
+    return quiet

@@ -58,10 +58,10 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("slack", name)
     if kind == "alarm" and name in _ALARM_ROLES:
         return Address("alarm", name)
-    if found := _ROTA.fullmatch(text):
-        return Address("rota", found[1], int(found[2] or 1))
-    if found := _TEAM.fullmatch(text):
-        return Address("team" if found[1] else "alarm", found[1] or "team", int(found[2] or 1), found[3] or "")
+    if match := _ROTA.fullmatch(text):
+        return Address("rota", match[1], int(match[2] or 1))
+    if match := _TEAM.fullmatch(text):
+        return Address("team" if match[1] else "alarm", match[1] or "team", int(match[2] or 1), match[3] or "")
     raise InputError(field, text, ADDRESSES_DESCRIPTION.removeprefix("One per line: ").removesuffix("."))
 
 

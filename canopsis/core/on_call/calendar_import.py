@@ -64,9 +64,11 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
     for entry in entries.read(
         content, options.timezone, ImportHooks(_id_of, _texts, ("ATTENDEE", "ORGANIZER"))
     ).values():
-        found, overrides = _convert_entry(entry, options)
-        results.setdefault((found.summary, found.outcome, found.contact, found.reason), found).shifts += len(overrides)
-        level = int(mark[1]) if (mark := _LEVEL.search(found.summary)) else 0
+        entry_result, overrides = _convert_entry(entry, options)
+        results.setdefault(
+            (entry_result.summary, entry_result.outcome, entry_result.contact, entry_result.reason), entry_result
+        ).shifts += len(overrides)
+        level = int(mark[1]) if (mark := _LEVEL.search(entry_result.summary)) else 0
         ranked += [(level, override) for override in overrides]
         if len(ranked) > MAX_OVERRIDES:
             allowed = f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides"
@@ -134,8 +136,8 @@ def _guests_of(event: Component) -> Guests:
 
 
 def _lines(event: Component, name: str) -> list[Any]:
-    found = event.get(name, [])
-    return found if isinstance(found, list) else [found]
+    value = event.get(name, [])
+    return value if isinstance(value, list) else [value]
 
 
 def _guest(line: Any) -> Guest:  # noqa: ANN401 - the library has a type for each property

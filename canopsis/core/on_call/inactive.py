@@ -36,12 +36,14 @@ _ANY_TEAM = Dependent("alarm", "team")
 def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], now: float) -> tuple[Dependent, ...]:
     """Return the rotas, teams, rules and other objects that notify a contact, with direct references first."""
     references = dict(_references(by_kind, now))
-    found = [Dependent("contact", contact_id)]
+    dependents = [Dependent("contact", contact_id)]
     # The list grows during the loop, so this is a breadth-first search.
-    for target in found:
+    for target in dependents:
         names = {target, _ANY_TEAM} if target.kind == "team" else {target}
-        found += [item for item, named in references.items() if item not in found and not names.isdisjoint(named)]
-    return tuple(found[1:])
+        dependents += [
+            item for item, named in references.items() if item not in dependents and not names.isdisjoint(named)
+        ]
+    return tuple(dependents[1:])
 
 
 def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[tuple[Dependent, set[Dependent]]]:

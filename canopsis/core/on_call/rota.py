@@ -96,12 +96,12 @@ class Rota(ConfigObject, kw_only=True):
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
         """Return a rota document with the zone's UTC offset added to its local times, also in its overrides."""
-        found = with_zone_offsets(document, zone, recurs=True)
+        converted = with_zone_offsets(document, zone, recurs=True)
         if isinstance(given := document.get("overrides"), list):
-            found["overrides"] = [
+            converted["overrides"] = [
                 with_zone_offsets(each, zone, recurs=False) if isinstance(each, dict) else each for each in given
             ]
-        return found
+        return converted
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
         """Map each contact who may be on call after ``since`` to a rota field that lists them, like ``members[0]``."""
@@ -114,8 +114,8 @@ class Rota(ConfigObject, kw_only=True):
 
     def turn_months(self) -> int:
         """Return how many calendar months each member stays on call, or 0 if the rota uses a fixed duration."""
-        found = _MONTHS.fullmatch(self.every.strip().lower()) if isinstance(self.every, str) else None
-        return int(found[1]) if found else 0
+        match = _MONTHS.fullmatch(self.every.strip().lower()) if isinstance(self.every, str) else None
+        return int(match[1]) if match else 0
 
     def turn(self) -> timedelta:
         """Return how long each member stays on call, in wall-clock time. Not for monthly rotas. Raises InputError."""

@@ -33,12 +33,12 @@ class Team(ConfigObject, kw_only=True):
 
     def references(self) -> dict[str, tuple[str, str]]:
         """Map each field that refers to a contact or rota to its target, as in ``{"manager": ("contact", "ann")}``."""
-        found = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
+        by_field = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
         if self.rota:
-            found["rota"] = "rota", self.rota
+            by_field["rota"] = "rota", self.rota
         if self.manager:
-            found["manager"] = "contact", self.manager
-        return found
+            by_field["manager"] = "contact", self.manager
+        return by_field
 
     def addresses(self, place: int, role: str) -> list[str]:
         """Return the addresses of the team's manager, its members, or whoever is on call (``place`` 1 is primary)."""

@@ -98,11 +98,11 @@ def _owners(contacts: Mapping[str, Contact]) -> dict[str, str]:
 
 
 def _checks_by_subject(page: Page, site_info: str) -> dict[str, set[str]]:
-    found = defaultdict(set)
+    by_subject = defaultdict(set)
     for alert in page.alerts:
         for key in keys_of(alert, site_info):
-            found[key].add(alert["entity_id"])
-    return found
+            by_subject[key].add(alert["entity_id"])
+    return by_subject
 
 
 def _add_interruption(sums: Sums, contact: str, moment: datetime) -> None:

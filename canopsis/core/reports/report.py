@@ -248,7 +248,7 @@ def build_workloads(
         counted = ("pages", "business_hours", "off_hours", "night", "on_call")
         return WorkloadFigures(**{name: own.counts.get(name, 0) for name in counted}, nights_disturbed=len(own.nights))
 
-    found = [
+    workloads = [
         Workload(
             contact,
             (contacts[contact].name if contact in contacts else "") or contact,
@@ -257,4 +257,4 @@ def build_workloads(
         )
         for contact in listed
     ]
-    return sorted(found, key=lambda each: (-each.current.night, -each.current.pages, each.name))
+    return sorted(workloads, key=lambda each: (-each.current.night, -each.current.pages, each.name))

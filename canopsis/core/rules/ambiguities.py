@@ -25,11 +25,11 @@ _COMPARISONS = ("$eq", "$ne", "$in", "$nin", "$all", "$gt", "$gte", "$lt", "$lte
 
 def find_ambiguities(kind: ConfigKind[Any], rule: ConfigObject) -> list[InputError]:
     """Return an error for each ambiguous value of a valid rule."""
-    found = list(_in_durations(rule, ""))
+    ambiguities = list(_in_durations(rule, ""))
     # A mapper's pattern matches another tool's payload, whose field types are unknown.
     if isinstance(rule, Rule) and kind.tried_on != "payload":
-        found += _in_pattern(rule.pattern, "pattern")
-    return found
+        ambiguities += _in_pattern(rule.pattern, "pattern")
+    return ambiguities
 
 
 def first_ambiguity(kind: ConfigKind[Any], rule: ConfigObject) -> InputError | None:

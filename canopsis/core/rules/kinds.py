@@ -40,6 +40,6 @@ _MODULES = (
 @cache
 def kinds() -> dict[str, ConfigKind[Any]]:
     """Return every kind of configuration object, such as contacts or event filter rules, keyed by its name."""
-    found = sorted(f"{path.parent.name}.{path.stem}" for path in Path(__file__).parents[1].glob("*/*_rule.py"))
-    declared = (import_module(f"canopsis.core.{module}").KIND for module in (*_MODULES, *found))
+    modules = sorted(f"{path.parent.name}.{path.stem}" for path in Path(__file__).parents[1].glob("*/*_rule.py"))
+    declared = (import_module(f"canopsis.core.{module}").KIND for module in (*_MODULES, *modules))
     return {kind.name: kind for kind in declared}

@@ -210,5 +210,5 @@ def check_storable(value: object, path: str, depth: int = 0) -> None:
 
 
 def _name_of(document: object, where: str) -> str:
-    found = document.get("id") if isinstance(document, Mapping) else None
-    return found if isinstance(found, str) and ID.fullmatch(found) else where or "without an id"
+    name = document.get("id") if isinstance(document, Mapping) else None
+    return name if isinstance(name, str) and ID.fullmatch(name) else where or "without an id"

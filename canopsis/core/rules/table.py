@@ -30,11 +30,11 @@ KIND: ConfigKind[Table] = ConfigKind("table", Table, columns=("rows",))
 
 def tables_of(documents: Sequence[object]) -> dict[str, Rows]:
     """Parse lookup table documents and return their rows by table id. Invalid documents are skipped."""
-    found: dict[str, Rows] = {}
+    by_id: dict[str, Rows] = {}
     for document in documents:
         try:
             table = parse(Table, document)
         except InvalidRule:
             continue
-        found[table.id] = table.rows
-    return found
+        by_id[table.id] = table.rows
+    return by_id

@@ -45,8 +45,8 @@ class Template:
             raise InputError(path, text, _ALLOWED)
         self._text = text
         self._is_plain_text = not any(delimiter in text for delimiter in _JINJA_DELIMITERS)
-        found = _ONE_EXPRESSION.fullmatch(text)
-        self._expression = "" if found is None else found[1]
+        match = _ONE_EXPRESSION.fullmatch(text)
+        self._expression = "" if match is None else match[1]
         try:
             _ENVIRONMENT.undeclared_variables_in_str(text)
         except (TemplateError, UnicodeError) as error:
@@ -58,9 +58,9 @@ class Template:
         """Render the template, but return a list if it is one expression whose value is a list. Raises RuleFailure."""
         if self._expression:
             with suppress(TemplateError):
-                found = _ENVIRONMENT.eval_expr(self._expression, **_variables(values))
-                if isinstance(found, list):
-                    return found
+                result = _ENVIRONMENT.eval_expr(self._expression, **_variables(values))
+                if isinstance(result, list):
+                    return result
         return self.render(values)
 
     def render(self, values: Mapping[str, Any]) -> str:

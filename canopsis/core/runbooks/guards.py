@@ -40,14 +40,14 @@ def find_automatic_runbooks(alert: Alert, runbooks: Runbooks, *, automation: Aut
     """Return the runbooks, armed or not, that should have an automatic run for this alarm."""
     if automation.stopped or _check_alarm(alert) or TEST_TAG in alert["tags"]:
         return []
-    found = []
+    automatic = []
     for loaded in runbooks.matching_any(_unmuted_subjects(alert), now):
         arming = automation.runbooks.get(loaded.rule.id)
         is_automatic = loaded.rule.automatic is not None and automation.mode_of(loaded.rule.id) != "suspended"
         # An alarm takes its time from its event, which many sources give in whole seconds.
         if is_automatic and arming is not None and alert["created"] >= int(max(arming.since, automation.since)):
-            found.append(loaded.rule)
-    return found
+            automatic.append(loaded.rule)
+    return automatic
 
 
 def plan_run(runbook: Runbook, alert: Alert, *, jobs: Mapping[str, SavedJob], is_armed: bool, now: float) -> Run:

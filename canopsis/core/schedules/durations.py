@@ -89,10 +89,10 @@ def ambiguity_of(text: str, longest: float = MAX_DURATION_SECONDS) -> str:
 
     ``1H30M`` cannot mean months. Neither can ``30M`` in a field that is limited to a year.
     """
-    found = _LEADING_CAPITAL_M.match(text.strip())
-    if found is None:
+    match = _LEADING_CAPITAL_M.match(text.strip())
+    if match is None:
         return ""
-    count = float(found[1])
+    count = float(match[1])
     if count > _MONTHS_IN_A_YEAR and count * _MONTH > longest:
         return ""
     return f"{count:g}m for minutes, or days such as {count * 30:g}d for months, because M can mean either"

@@ -33,14 +33,14 @@ def parse_holiday(text: str, field: str = "holidays") -> tuple[date, date, bool]
 
 def _spans_by_weekday(hours: tuple[str, ...]) -> list[list[tuple[int, int]]]:
     """Return the hours of each weekday, in seconds after midnight. Hours that cross midnight are split."""
-    found: list[list[tuple[int, int]]] = [[] for _ in range(7)]
+    by_weekday: list[list[tuple[int, int]]] = [[] for _ in range(7)]
     for start, stop in (span for text in hours or ("Mon-Sun",) for span in weekly_spans(text)):
         day, offset = divmod(start, _DAY)
         end = offset + stop - start
-        found[day].append((offset, min(end, _DAY)))
+        by_weekday[day].append((offset, min(end, _DAY)))
         if end > _DAY:
-            found[(day + 1) % 7].append((0, end - _DAY))
-    return [sorted(each) for each in found]
+            by_weekday[(day + 1) % 7].append((0, end - _DAY))
+    return [sorted(each) for each in by_weekday]
 
 
 @lru_cache(200)

@@ -36,13 +36,13 @@ def weekly_spans(text: str, field: str = "hours") -> list[tuple[int, int]]:
 @lru_cache(1000)
 def _parse(text: str, field: str) -> tuple[tuple[str, ...], int, int]:
     """Parse weekly hours into the weekdays, and the start and end in seconds after midnight."""
-    found = _HOURS.fullmatch(text.replace(" ", "").lower())
-    if found is None or not found[0]:
+    match = _HOURS.fullmatch(text.replace(" ", "").lower())
+    if match is None or not match[0]:
         raise InputError(field, text, _ALLOWED)
-    days = tuple(day for span in (found[1] or "mon-sun").split(",") for day in _days(span))
+    days = tuple(day for span in (match[1] or "mon-sun").split(",") for day in _days(span))
     start, stop = (
         int(clock_time[:-3]) * 3600 + int(clock_time[-2:]) * 60
-        for clock_time in (found[2] or "0:00", found[3] or "24:00")
+        for clock_time in (match[2] or "0:00", match[3] or "24:00")
     )
     return days, start, stop if stop > start else stop + _SECONDS_PER_DAY
 

@@ -84,11 +84,11 @@ def _bounds(name: str) -> tuple[date, date]:
     if re.fullmatch(f"{_DATE}/{_DATE}", name):
         first, last = map(date.fromisoformat, name.split("/"))
         return first, last + DAY
-    found = re.fullmatch(_UNIT, name)
-    if found is None:
+    match = re.fullmatch(_UNIT, name)
+    if match is None:
         raise ValueError(name)
-    year = int(found[1])
-    quarter, week, month, day = (None if group is None else int(group) for group in found.groups()[1:])
+    year = int(match[1])
+    quarter, week, month, day = (None if group is None else int(group) for group in match.groups()[1:])
     if week is not None:
         first = date.fromisocalendar(year, week, 1)
         return first, first + 7 * DAY

@@ -216,8 +216,8 @@ def text_of_parts(parts: Mapping[str, str]) -> str:
 
 
 def _until(text: str, zone: ZoneInfo) -> datetime:
-    found = datetime.fromisoformat(text if "T" in text else f"{text}T235959")
-    return local(found.timestamp(), zone) if found.tzinfo is UTC else found
+    moment = datetime.fromisoformat(text if "T" in text else f"{text}T235959")
+    return local(moment.timestamp(), zone) if moment.tzinfo is UTC else moment
 
 
 def _in_reference_year(first: datetime) -> datetime:

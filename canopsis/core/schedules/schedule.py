@@ -75,18 +75,18 @@ class Schedule:
 
     def at(self, now: float) -> Period | None:
         """Return the period that contains ``now``, or None."""
-        found = self.next(now)
-        return found if found is not None and found.start <= now else None
+        period = self.next(now)
+        return period if period is not None and period.start <= now else None
 
     def next(self, now: float) -> Period | None:
         """Return the period that contains ``now``, or else the next one, or None."""
         if self._recurrence is None:
             return self._once if now < self._once.stop else None
-        looked_up_at, found = self._last_lookup
-        if now < looked_up_at or (found is not None and found.stop <= now):
-            found = next(self.periods(now), None)
-            self._last_lookup = now, found
-        return found
+        looked_up_at, period = self._last_lookup
+        if now < looked_up_at or (period is not None and period.stop <= now):
+            period = next(self.periods(now), None)
+            self._last_lookup = now, period
+        return period
 
     def periods(self, since: float) -> Iterator[Period]:
         """Yield the periods that end after ``since``, in order. The sequence may be infinite."""

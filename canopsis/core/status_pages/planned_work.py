@@ -34,13 +34,13 @@ class PlannedWork(msgspec.Struct, frozen=True, kw_only=True):
 
 def upcoming_work(page: StatusPage, windows: Iterable[Window], now: float) -> list[PlannedWork]:
     """Return the current and coming periods. Windows that look the same to readers are listed once."""
-    found: dict[object, PlannedWork] = {}
+    upcoming: dict[object, PlannedWork] = {}
     for period, window in periods.between(windows, now, now + SECONDS_AHEAD):
         work = _work_of(page, window, period)
-        found.setdefault((period, *work.services), work)
-        if len(found) == MAX_SHOWN:
+        upcoming.setdefault((period, *work.services), work)
+        if len(upcoming) == MAX_SHOWN:
             break
-    return list(found.values())
+    return list(upcoming.values())
 
 
 def next_work(page: StatusPage, windows: Iterable[Window], now: float) -> list[PlannedWork]:

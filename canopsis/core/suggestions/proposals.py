@@ -52,22 +52,22 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
     # A business service always follows its members, and its alarm is meant to stand alone.
     noisy = [alarm for alarm in alarms if not alarm.was_quiet and alarm.host != BUSINESS_SERVICES_HOST]
     by_entity = _index(noisy, lambda alarm: alarm.entity_id)
-    found = [
+    suggestions = [
         *filter(None, (_window(own, timezone, now) or _delay(own) for own in by_entity.values())),
         *_on_the_same_host(noisy),
         *_across_hosts(by_entity, parents),
     ]
-    useful = [suggestion for suggestion in found if suggestion.replay.silenced]
+    useful = [suggestion for suggestion in suggestions if suggestion.replay.silenced]
     return sorted(
         useful, key=lambda suggestion: (-suggestion.replay.pages_saved, -suggestion.replay.silenced, suggestion.id)
     )
 
 
 def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict[str, list[PastAlarm]]:
-    found = defaultdict(list)
+    index = defaultdict(list)
     for alarm in alarms:
-        found[key(alarm)].append(alarm)
-    return found
+        index[key(alarm)].append(alarm)
+    return index
 
 
 def _rule_suggestion(
@@ -109,24 +109,31 @@ def _delay(alarms: _Alarms) -> Suggestion | None:
 
 
 def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
-    check, found = alarms[0], find_recurrence(alarms, zone_of(timezone), now)
-    if found is None:
+    check, recurrence = alarms[0], find_recurrence(alarms, zone_of(timezone), now)
+    if recurrence is None:
         return None
-    names = [_WEEKDAYS[weekday] for weekday in found.weekdays]
+    names = [_WEEKDAYS[weekday] for weekday in recurrence.weekdays]
     rrule = f"FREQ=WEEKLY;BYDAY={','.join(name[:2].upper() for name in names)}" if names else "FREQ=DAILY"
-    when = f"every {', '.join(names) or 'day'} between {found.start:%H:%M} and {found.stop:%H:%M} ({timezone})"
-    times = {"start": found.start.isoformat(), "stop": found.stop.isoformat(), "timezone": timezone, "rrule": rrule}
+    when = (
+        f"every {', '.join(names) or 'day'} between {recurrence.start:%H:%M} and {recurrence.stop:%H:%M} ({timezone})"
+    )
+    times = {
+        "start": recurrence.start.isoformat(),
+        "stop": recurrence.stop.isoformat(),
+        "timezone": timezone,
+        "rrule": rrule,
+    }
     return _rule_suggestion(
         "window",
         check.entity_id,
-        summary=f"{check.name} fails {when}: on {found.times} days out of {found.out_of}.",
+        summary=f"{check.name} fails {when}: on {recurrence.times} days out of {recurrence.out_of}.",
         evidence=Evidence(
             subject=check.name,
-            times=found.times,
-            out_of=found.out_of,
-            seconds=(found.stop - found.start).total_seconds(),
-            time_of_day=f"{found.start:%H:%M}",
-            weekdays=list(found.weekdays),
+            times=recurrence.times,
+            out_of=recurrence.out_of,
+            seconds=(recurrence.stop - recurrence.start).total_seconds(),
+            time_of_day=f"{recurrence.start:%H:%M}",
+            weekdays=list(recurrence.weekdays),
         ),
         # The failures are real, so they must still count against an SLA.
         fields={"entities": [check.entity_id], "excuses_downtime": False, **times},
@@ -159,16 +166,16 @@ def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequenc
 
 def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
     by_service = _index((alarm for alarm in alarms if alarm.service is not None), lambda alarm: alarm.service or "")
-    for found in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
-        evidence = _evidence(found.cause, [found.follower], [found], same_host=True)
-        selection = {"cause": {"resource": found.cause}, "pattern": {"resource": found.follower}}
+    for sequence in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
+        evidence = _evidence(sequence.cause, [sequence.follower], [sequence], same_host=True)
+        selection = {"cause": {"resource": sequence.cause}, "pattern": {"resource": sequence.follower}}
         yield _rule_suggestion(
             "grouping",
-            repr((found.cause, found.follower)),
+            repr((sequence.cause, sequence.follower)),
             summary=_describe_followers(evidence),
             evidence=evidence,
             fields={"by": "cause", "same": ["component"], **selection},
-            alarms=[*by_service[found.cause], *by_service[found.follower]],
+            alarms=[*by_service[sequence.cause], *by_service[sequence.follower]],
         )
 
 

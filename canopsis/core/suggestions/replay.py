@@ -148,12 +148,12 @@ def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
         node = nodes[alarm]
         for key in offered.intersection((*node.offers, *node.wants, *node.shares)):
             by_key[key].append(alarm)
-    found: set[PastAlarm] = set()
+    groupable: set[PastAlarm] = set()
     for key, alarms in by_key.items():
         for run in _group_overlapping(alarms):
             if len(run) > 1 and any(key in nodes[each].offers or key in nodes[each].shares for each in run):
-                found.update(run)
-    return found
+                groupable.update(run)
+    return groupable
 
 
 def _group_overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:

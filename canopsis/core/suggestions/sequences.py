@@ -86,14 +86,14 @@ def find_sequences(onsets: Iterable[Onset]) -> list[AlarmSequence]:
     for (_, follower), lags in regular.items():
         for onset, lag in lags.items():
             longest_lag[follower, *onset] = max(longest_lag[follower, *onset], lag)
-    found = []
+    sequences = []
     for (cause, follower), lags in regular.items():
         times_first = sum(lag == longest_lag[follower, *onset] for onset, lag in lags.items())
         if times_first >= MIN_SHARE_FIRST * len(lags):
             times = len({(place, round(at - lag, 3)) for (place, at), lag in lags.items()})
             out_of = sum(map(len, by_kind[cause].values()))
-            found.append(AlarmSequence(cause, follower, times, out_of, median(lags.values())))
-    return sorted(found, key=lambda each: (-each.times, each.cause, each.follower))
+            sequences.append(AlarmSequence(cause, follower, times, out_of, median(lags.values())))
+    return sorted(sequences, key=lambda each: (-each.times, each.cause, each.follower))
 
 
 def _days(times: Iterable[float]) -> int:
@@ -116,14 +116,14 @@ def _candidates(ordered: Sequence[Onset]) -> Iterator[tuple[str, str]]:
 
 
 def _lags(causes: _Times, followers: _Times, shift: float = 0) -> _Lags:
-    found = {}
+    lags = {}
     for place in causes.keys() & followers.keys():
         earlier = causes[place]
         for at in followers[place]:
             index = bisect_right(earlier, at + shift - MIN_LAG)
             if index and (lag := at + shift - earlier[index - 1]) <= MAX_LAG:
-                found[place, at] = lag
-    return found
+                lags[place, at] = lag
+    return lags
 
 
 def _is_regular(lags: _Lags, causes: _Times, followers: _Times) -> bool:

@@ -253,9 +253,9 @@ class AlarmEngine(Engine):
         known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
         unknown = sorted(name for name, cached in known.items() if cached.alarm is None and cached.swings is UNSET)
         if unknown:
-            found = ctx.ask(alarms.last_swings, unknown)
+            swings = ctx.ask(alarms.last_swings, unknown)
             for entity in unknown:
-                known[entity].swings = found.get(entity)
+                known[entity].swings = swings.get(entity)
         if any(rule.act.problem for rule in rules.delays.rules):
             self._load_failure_clocks(may_change, ctx)
         return rules
@@ -289,13 +289,13 @@ class AlarmEngine(Engine):
         if not 0 < len(unknown) <= MAX_OK_SEARCHES:
             return
         # A damaged part of the log must not keep an alarm from opening.
-        found = FailedItems().attempt(
+        results = FailedItems().attempt(
             "the search for the last OK checks", lambda: ctx.ask(event_log.recent_check_results, unknown, ctx.now)
         )
-        if found is None:
+        if results is None:
             return
         for entity in unknown:
-            known, newest = self._memory[entity], found.get(entity)
+            known, newest = self._memory[entity], results.get(entity)
             known.has_logged_checks = newest is not None
             if newest is not None and newest.state == 0:
                 known.last_ok = newest.timestamp
@@ -375,10 +375,10 @@ class AlarmEngine(Engine):
         unknown = {event.entity_id for event in events if event.entity_id not in memory}
         if not unknown:
             return
-        found = ctx.ask(alarms.open_alarms, sorted(unknown))
+        open_alarms = ctx.ask(alarms.open_alarms, sorted(unknown))
         self._since = min(self._since, ctx.now)
         for entity in unknown:
-            alarm = found.get(entity)
+            alarm = open_alarms.get(entity)
             newest, earlier_ok = (None, 0.0) if alarm is None else (alarm.last_event, alarm.last_ok)
             was_failing = bool(alarm is not None and alarm.state and earlier_ok)
             memory[entity] = _CachedEntity(alarm, newest, self._since, earlier_ok=earlier_ok, was_failing=was_failing)

@@ -81,17 +81,17 @@ class AlarmGrouper:
         changed = self._feed.read(fields, ctx)
         overdue = self._find_overdue(now, ctx)
         if reload_all or changed.has_gap:
-            ids, found = set[str](), ctx.ask(alarms.open_with_fields, None, fields)
+            ids, documents = set[str](), ctx.ask(alarms.open_with_fields, None, fields)
             self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
         else:
             # An overdue ``regroup`` can mean that the alarm is in the feed, but the database rejected its write.
-            ids, found = current_alarms(changed, fields, ctx, doubtful=overdue)
+            ids, documents = current_alarms(changed, fields, ctx, doubtful=overdue)
         # If anything below fails, the next run reloads all alarms.
         self._last_run = -inf
-        suspects = [x["_id"] for x in found if x.get("followers")] if reload_all else self._without_cause(overdue)
+        suspects = [x["_id"] for x in documents if x.get("followers")] if reload_all else self._without_cause(overdue)
         damaged = self._find_damaged(suspects, ctx)
-        read = self._update_graph((alarm for alarm in found if alarm["_id"] not in damaged), ids)
+        read = self._update_graph((alarm for alarm in documents if alarm["_id"] not in damaged), ids)
         hosts = self._causes.hosts_behind_failed_parents()
         self._causes.set_ok_hosts(self._host_checks.find_ok_hosts(hosts, now, ctx))
         self._schedule_regroups(self._causes.settle(now), read, now)

@@ -59,11 +59,11 @@ class HostChecks:
         return self._newest
 
     def _look_up(self, since: Mapping[str, float], now: float, ctx: Context) -> None:
-        found = ctx.ask(
+        results = ctx.ask(
             event_log.recent_check_results, {self._entity_id_of(host): at for host, at in since.items()}, now
         )
         for host in since:
             self._looked_up_at[host] = now
-            check, known = found.get(self._entity_id_of(host)), self._newest.get(host)
+            check, known = results.get(self._entity_id_of(host)), self._newest.get(host)
             if check is not None and (known is None or check.timestamp >= known.timestamp):
                 self._newest[host] = check

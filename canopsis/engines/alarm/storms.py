@@ -111,10 +111,10 @@ class StormLookups:
 
     def _find_alarms(self, hosts: Collection[str], ctx: Context) -> list[Alarm]:
         entity_ids = [id_of(host) for host in hosts]
-        found = [self._memory[entity_id].alarm for entity_id in entity_ids if entity_id in self._memory]
+        host_alarms = [self._memory[entity_id].alarm for entity_id in entity_ids if entity_id in self._memory]
         if uncached := [entity_id for entity_id in entity_ids if entity_id not in self._memory]:
-            found += ctx.ask(alarms.open_alarms, uncached).values()
-        return [alarm for alarm in found if alarm is not None]
+            host_alarms += ctx.ask(alarms.open_alarms, uncached).values()
+        return [alarm for alarm in host_alarms if alarm is not None]
 
     def _find_ok_hosts(self, uplinks: Mapping[str, list[str]], down_hosts: DownHosts, ctx: Context) -> dict[str, float]:
         """Return the hosts that may be reachable although their parents are down, each with its last OK check."""

@@ -78,12 +78,12 @@ class WindowSweep:
             self._compare(windows, now, from_scratch=from_scratch)
         self._last_run = now
         due = [sweep for sweep in self._sweeps if sweep.due <= now]
-        found = _alarms(due, windows, ctx) if due else []
+        documents = _alarms(due, windows, ctx) if due else []
         self._sweeps = [sweep for sweep in self._sweeps if sweep.due > now]
         # An alarm that cannot be compared is woken too, or a deleted window could go on muting it.
         stale = (
             alarm
-            for alarm in found
+            for alarm in documents
             if not self._failed.attempt(f"maintenance of alarm {alarm['_id']}", _is_current, alarm, windows, now)
         )
         return [internal_event(Wake, each, now) for each in stale]

@@ -42,9 +42,9 @@ class DeadHosts:
             self._rules, self._classified, evidence.host_checks = rules, set(), {}
         new = set(changed) - self._classified if rules.rules else set()
         self._classified |= new
-        found = ctx.ask(members.host_checks_among, new, rules, self._failed.attempt)
-        evidence.add_host_checks(found)
-        return affected.union(*map(evidence.services_behind, found))
+        host_checks = ctx.ask(members.host_checks_among, new, rules, self._failed.attempt)
+        evidence.add_host_checks(host_checks)
+        return affected.union(*map(evidence.services_behind, host_checks))
 
     def find_reachable(self, failed_at: Mapping[str, float], second: int, ctx: Context) -> set[str]:
         """Record which members passed a check after their host failed. ``failed_at`` has the start of each failure."""

@@ -139,8 +139,8 @@ class MemberAlarms:
 
     def _find_last_ok(self, change: MemberChange, ctx: Context) -> None:
         """Set ``change.last_ok`` to the time of the last check before the failure, from the event log."""
-        found = ctx.ask(event_log.newest_checks, {change.entity_id: change.last_ok}, change.start - 1)
-        change.last_ok = int(found.get(change.entity_id, change.last_ok))
+        check_times = ctx.ask(event_log.newest_checks, {change.entity_id: change.last_ok}, change.start - 1)
+        change.last_ok = int(check_times.get(change.entity_id, change.last_ok))
 
     def _apply_windows(self, entity_id: str, span: Period, ctx: Context) -> None:
         """Correct an entity's maintenance flags in the journal, from the windows that covered it within ``span``."""

@@ -123,10 +123,10 @@ def _proposal_writes(
 ) -> list[Operation]:
     recorded, deleted = ctx.ask(history.load, name, span, ctx.now), ctx.ask(sums.last_deleted_span, name)
     span = Period(max(span.start, recorded.versions[0].since, deleted.stop if deleted else 0), span.stop)
-    found = (
+    corrections = (
         correction
         for correction in propose_corrections(recorded, replayed, span)
         if correction.start >= exact_since
         or (correction.counts_as == "down" and correction.stop - correction.start >= MIN_UNCERTAIN_OUTAGE)
     )
-    return ctx.ask(proposals.replacement, name, span, list(islice(found, MAX_PROPOSALS)), now=ctx.now)
+    return ctx.ask(proposals.replacement, name, span, list(islice(corrections, MAX_PROPOSALS)), now=ctx.now)

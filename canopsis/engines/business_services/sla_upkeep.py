@@ -63,9 +63,9 @@ class SlaUpkeep:
             midnight = own[-1].terms.midnight(recorded_until)
             if own[0].since < midnight != self._summed_until.get(name):
                 due.append((name, midnight))
-        found = ctx.ask(sums.running_totals, due, versions, now) if due else {}
+        totals = ctx.ask(sums.running_totals, due, versions, now) if due else {}
         self._summed_until.update(due)
-        return [sums.insert(name, total) for (name, _), total in found.items()]
+        return [sums.insert(name, total) for (name, _), total in totals.items()]
 
     def _budget_events(
         self, services: Sequence[BusinessService], versions: Versions, now: float, ctx: Context

@@ -89,13 +89,13 @@ class MemberTracker:
         return bool(self._unrecorded or self._to_compare or self._edit)
 
     def load_more(self, now: float, ctx: Context) -> None:
-        found = ctx.ask(members.page, self._loaded_until, ENTITIES_PER_RUN, self._failed.attempt)
-        self._put_entities(found)
-        for each in found:
+        page = ctx.ask(members.page, self._loaded_until, ENTITIES_PER_RUN, self._failed.attempt)
+        self._put_entities(page)
+        for each in page:
             if each.recorded and each.entity_id in self._unrecorded and each.entity_id not in self._node_of_entity:
                 self._with_new_members |= set(each.recorded.ids) ^ set(self._unrecorded[each.entity_id].ids)
-        if len(found) == ENTITIES_PER_RUN:
-            self._loaded_until = found[-1].entity_id
+        if len(page) == ENTITIES_PER_RUN:
+            self._loaded_until = page[-1].entity_id
         else:
             self.is_loaded = True
             self._reloads = [now, *(now + delay for delay in RELOAD_DELAYS)]

@@ -85,12 +85,12 @@ class SilenceMonitor:
     def refresh(self, ctx: Context) -> None:
         """Begin a run: reload the silence rules and heartbeats if they have changed. Raises StoreError."""
         self._search_seconds = 0.0
-        found = ctx.ask(rules.read_if_changed, (_RULES, _HEARTBEATS), self._versions)
-        if found is None:
+        changed = ctx.ask(rules.read_if_changed, (_RULES, _HEARTBEATS), self._versions)
+        if changed is None:
             return
-        self._versions, self._heartbeats = found.versions, {}
-        self._rules = build_rule_set(silence_rule.KIND, found.of_kind[_RULES], {}, self._rules)
-        for document in found.of_kind[_HEARTBEATS]:
+        self._versions, self._heartbeats = changed.versions, {}
+        self._rules = build_rule_set(silence_rule.KIND, changed.of_kind[_RULES], {}, self._rules)
+        for document in changed.of_kind[_HEARTBEATS]:
             with suppress(InvalidRule):  # The rule list and the status report it as invalid.
                 each = parse(Heartbeat, document)
                 self._heartbeats[each.entity_id] = each

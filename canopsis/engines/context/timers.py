@@ -129,8 +129,8 @@ class EntityTimers:
         after = progress.after if progress.rules == fingerprint else ""
         if after is None:
             return [], {}
-        found = ctx.ask(entity_timers.page, after, MAX_ENTITIES_PER_BEAT)
-        return found, {"rules": fingerprint, "after": found[-1]["_id"] if len(found) == MAX_ENTITIES_PER_BEAT else None}
+        page = ctx.ask(entity_timers.page, after, MAX_ENTITIES_PER_BEAT)
+        return page, {"rules": fingerprint, "after": page[-1]["_id"] if len(page) == MAX_ENTITIES_PER_BEAT else None}
 
     def _check_entities(
         self, documents: Sequence[Document], progress: SilenceJobProgress, now: float, ctx: Context

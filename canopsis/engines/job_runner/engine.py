@@ -110,10 +110,10 @@ class JobRunner(Engine):
             self._start_thread(run, saved.job, ctx)
 
     def _check_guards(self, run: Run, ctx: Context) -> str:
-        found = ctx.ask(alarms.by_ids, [run.alarm_id])
+        stored = ctx.ask(alarms.by_ids, [run.alarm_id])
         return guards.check_launch(
             run,
-            snapshot_alert(found[0]) if found else None,
+            snapshot_alert(stored[0]) if stored else None,
             runbooks=self._runbooks.current(ctx),
             automation=ctx.ask(automation.read),
             related=ctx.ask(runs.find_related, run, ctx.now),

@@ -31,8 +31,8 @@ def report_history(ctx: Context, failed: FailedItems) -> Effects:
     unreported = ctx.ask(runs.find_unreported, failed.attempt)
     if not unreported:
         return Effects()
-    found = ctx.ask(alarms.open_with_fields, {run.alarm_id for run in unreported}, NAMES)
-    names = {each["_id"]: each for each in found}
+    open_alarms = ctx.ask(alarms.open_with_fields, {run.alarm_id for run in unreported}, NAMES)
+    names = {each["_id"]: each for each in open_alarms}
     comments = []
     for run in unreported:
         for note in run.unreported if run.alarm_id in names else ():

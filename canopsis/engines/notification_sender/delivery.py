@@ -255,9 +255,9 @@ class DeliveryTurn:
         """
         name = self.lane.name
         if self.lane.field == "receiver":
-            if (found := self._snapshot.receiver(name)) is None:
+            if (receiver := self._snapshot.receiver(name)) is None:
                 raise DeliveryError(f"there is no receiver {name}; create it, or change the rule", again=True)
-            return found
+            return receiver
         if reports.is_report(name):
             return reports.receiver_of(name, self._stored)
         if name not in self._snapshot.rules:

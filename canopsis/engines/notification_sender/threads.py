@@ -120,5 +120,5 @@ def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:
         if reports.is_report(lane.name):
             return mail.NOTIFIER.kind
         return snapshot.rules[lane.name].rule.notifier if lane.name in snapshot.rules else ""
-    found = snapshot.receiver(lane.name)
-    return "" if found is None else found.notifier
+    receiver = snapshot.receiver(lane.name)
+    return "" if receiver is None else receiver.notifier

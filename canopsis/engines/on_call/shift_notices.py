@@ -124,8 +124,8 @@ class ShiftNotices:
 
 
 def _group_by_contact(rotas: Mapping[str, Rota], now: float) -> dict[str, list[Rota]]:
-    found: dict[str, list[Rota]] = {}
+    by_contact: dict[str, list[Rota]] = {}
     for rota in rotas.values():
         for contact_id in rota.contacts(now):
-            found.setdefault(contact_id, []).append(rota)
-    return found
+            by_contact.setdefault(contact_id, []).append(rota)
+    return by_contact

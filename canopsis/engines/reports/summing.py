@@ -106,17 +106,17 @@ class Summing:
         checks, stop = ctx.ask(activity.count_checks, Period(left.start, end), self._failed.attempt)
         unread = checks.keys() - self._entities.keys()
         self._entities |= ctx.ask(activity.entity_fields, unread, settings.site_info, self._failed.attempt)
-        found = sum_events(checks, self._entities, settings.site_info)
+        summed = sum_events(checks, self._entities, settings.site_info)
         if (pages_since := max(left.start, done.pages_since or 0)) < stop:
             of_people = self._people_activity(Period(pages_since, stop), settings, ctx)
-            found = added_up(chain(found.items(), of_people.items()))
+            summed = added_up(chain(summed.items(), of_people.items()))
         mark = ctx.new_id() if stop == end else ""
-        write = ctx.ask(periods.add_activity, day, Period(left.start, stop), found, mark)
+        write = ctx.ask(periods.add_activity, day, Period(left.start, stop), summed, mark)
         return Effects(write={periods.COLLECTION: [write]})
 
     def _people_activity(self, span: Period, settings: ReportSettings, ctx: Context) -> SumsBySubject:
         declared = self._people.current(ctx)
-        found = sum_pages(
+        summed = sum_pages(
             ctx.ask(activity.pages, Period(span.start - SAME_INTERRUPTION, span.stop), self._failed.attempt),
             span.start,
             contacts=declared[contact.KIND.name],
@@ -127,8 +127,8 @@ class Summing:
         if rotas:
             rotas = list(map(ctx.ask(absences.read_attendance).apply, rotas))
         if (on_call := sum_on_call(rotas, span)).people:
-            found[ON_CALL] = on_call
-        return found
+            summed[ON_CALL] = on_call
+        return summed
 
 
 def _start_from_scratch(settings: ReportSettings, done: Progress, now: float, ctx: Context) -> Effects:
@@ -165,13 +165,13 @@ def _sum_period(period: StalePeriod, settings: ReportSettings, ctx: Context) -> 
         return Effects(write={periods.COLLECTION: [periods.mark_summed(period, "")]})
 
     if period.day is None:
-        found, revision = ctx.ask(sums.of_parts, period.name), ""
+        summed, revision = ctx.ask(sums.of_parts, period.name), ""
     else:
         of_alarms, revision = ctx.ask(alarms.sum_day, period.day, settings)
-        found = added_up(chain(of_alarms.items(), ctx.ask(periods.activity_of, period.day).items()))
+        summed = added_up(chain(of_alarms.items(), ctx.ask(periods.activity_of, period.day).items()))
     return Effects(
         write={
-            sums.COLLECTION: ctx.ask(sums.replacement, period.name, found),
+            sums.COLLECTION: ctx.ask(sums.replacement, period.name, summed),
             periods.COLLECTION: periods.mark_stale(filter(None, [period.parent]), ctx.new_id()),
         },
         afterwards={periods.COLLECTION: [periods.mark_summed(period, revision)]},

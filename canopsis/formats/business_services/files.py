@@ -27,24 +27,24 @@ def convert(files: Sequence[SourceFile]) -> Conversion:
 
     Raises InputError if nothing can be converted.
     """
-    found = Conversion()
+    conversion = Conversion()
     processes = []
     for file in files:
         # A file from a wiki can have Markdown fences and comments. Their line ends stay, for the numbers in notes.
         text = _FENCE_OR_COMMENT.sub("", file.content.lstrip("\ufeff"))
         if text.lstrip().startswith(("{", "[")):
-            with found.skipping(file.name):
-                zabbix.read(file.name, text, found)
+            with conversion.skipping(file.name):
+                zabbix.read(file.name, text, conversion)
         else:
             processes.append((file.name, text))
-    icinga.read(processes, found)
-    found.drop_invalid()
+    icinga.read(processes, conversion)
+    conversion.drop_invalid()
 
     names = [file.name for file in files]
     allowed = "files that define at least one node or service"
-    if not found.items and found.skipped:
-        first = next(note for note in found.notes if note.text.startswith(LEFT_OUT))
+    if not conversion.items and conversion.skipped:
+        first = next(note for note in conversion.notes if note.text.startswith(LEFT_OUT))
         raise InputError("files", names, allowed, f"{first.where}: {first.text.removeprefix(LEFT_OUT)}")
-    if not found.items and not found.notes:
+    if not conversion.items and not conversion.notes:
         raise InputError("files", names, allowed, problem="{value} defines nothing")
-    return found
+    return conversion

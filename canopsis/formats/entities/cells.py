@@ -96,13 +96,13 @@ def _parse_typed(cell: str) -> Info | None:
 
 def _parse_json(cell: str) -> Info | None:
     try:
-        found: str | list[str] = _STRING_DECODER.decode(cell)
+        decoded: str | list[str] = _STRING_DECODER.decode(cell)
     except ValueError:
         return None
-    if isinstance(found, list) or _needs_quotes(found):
-        return found
-    is_escaped_formula = _INNER_FORMULA.search(found) and not _INNER_FORMULA.search(cell)
-    return found if is_escaped_formula else None
+    if isinstance(decoded, list) or _needs_quotes(decoded):
+        return decoded
+    is_escaped_formula = _INNER_FORMULA.search(decoded) and not _INNER_FORMULA.search(cell)
+    return decoded if is_escaped_formula else None
 
 
 def _needs_mark(text: str) -> bool:

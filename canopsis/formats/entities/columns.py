@@ -202,19 +202,19 @@ def _choose_host(names: Sequence[str], requested: str) -> tuple[int | None, list
 
 def _machine_columns(normalised: Sequence[str], host_index: int) -> list[int]:
     """Return the indexes of the columns that may name the machines, if the column ``Host`` names their hypervisors."""
-    found = [normalised.index(name) for name in _VM_NAMES if name in normalised]
-    return found or [normalised.index(name) for name in _INVENTORY_NAMES if name in normalised[:host_index]]
+    positions = [normalised.index(name) for name in _VM_NAMES if name in normalised]
+    return positions or [normalised.index(name) for name in _INVENTORY_NAMES if name in normalised[:host_index]]
 
 
 def _no_header_error(host_column: HostColumn) -> InputError:
-    found = bounded(", ".join(host_column.available)) or "none"
+    available = bounded(", ".join(host_column.available)) or "none"
     allowed = "a header that names the host column, with only titles above it"
     problem = f"there is no column {host_column.requested!r}" if host_column.requested else "no host column was found"
     text = (
-        f"CSV header: {problem}. The columns seem to be: {found}. Choose the host column, or name it host. "
+        f"CSV header: {problem}. The columns seem to be: {available}. Choose the host column, or name it host. "
         "If these are not the column names, put the header on the first line."
     )
-    return InputError("CSV header", found, allowed, text)
+    return InputError("CSV header", available, allowed, text)
 
 
 def _info_field(column: str) -> str:

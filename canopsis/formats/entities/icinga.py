@@ -154,8 +154,8 @@ def _parse_listing(lines: Iterable[str]) -> Iterator[tuple[str, object]]:
             if place:
                 yield place, {"type": kind, "attrs": attributes}
             place, kind, attributes = f"line {number}", start[1], {}
-        elif found := _ATTRIBUTE.fullmatch(line.rstrip()):
-            attributes[found[1]] = _attribute_value(found)
+        elif match := _ATTRIBUTE.fullmatch(line.rstrip()):
+            attributes[match[1]] = _attribute_value(match)
     yield place, {"type": kind, "attrs": attributes}
 
 

@@ -65,12 +65,12 @@ def _parse_item(item: json_items.JsonItem, place: str) -> Edit | str:
 
 
 def _canonical_fields(given: Mapping[str, object]) -> dict[str, object]:
-    found = {FIELDS.get(name.lower(), name.lower()): value for name, value in given.items()}
-    if len(found) < len(given):
+    canonical = {FIELDS.get(name.lower(), name.lower()): value for name, value in given.items()}
+    if len(canonical) < len(given):
         allowed = "each field once, under one of its names"
         problem = "{value} names one field twice, under different spellings"
         raise InputError("entity", list(given), allowed, problem=problem, advice="Keep only one of them")
-    return found
+    return canonical
 
 
 def _ci_identity(item: Mapping[str, Any]) -> dict[str, object]:

@@ -74,13 +74,13 @@ def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> ParseRes
 
 def _fields(given: Mapping[str, str]) -> dict[str, object]:
     infos: dict[str, object] = {}
-    found: dict[str, object] = {INFOS: infos}
+    fields: dict[str, object] = {INFOS: infos}
     for field, cell in given.items():
         if field.startswith(INFO):
             infos[field[len(INFO) :]] = cells.decode_value(cell) if cell else None
         elif cell or field != "enabled":
-            found[field] = decode_field(field, cell)
-    return found
+            fields[field] = decode_field(field, cell)
+    return fields
 
 
 def decode_field(field: str, cell: str) -> object:

@@ -145,13 +145,13 @@ def _excess_names(names: Mapping[str, _Definition]) -> dict[str, _Definition]:
 def _without_prose(text: str) -> str:
     text = _PASTED_NOISE.sub(" ", text)
     parts, position = [], 0
-    while found := _COMMENT_OR_TEXT.search(text, position):
-        parts.append(text[position : found.start()])
-        position = found.end()
-        quoted = found["text"] or ""
+    while match := _COMMENT_OR_TEXT.search(text, position):
+        parts.append(text[position : match.start()])
+        position = match.end()
+        quoted = match["text"] or ""
         lacks_closing_quote = "::=" in quoted and quoted.rstrip().endswith("DESCRIPTION")
         if lacks_closing_quote:
-            position = found.start("text") + quoted.index("::=")
+            position = match.start("text") + quoted.index("::=")
     return " ".join([*parts, text[position:]])
 
 
@@ -161,14 +161,14 @@ def _scan(file: str, text: str, problems: list[str]) -> Iterator[_Definition]:
     name = macro = enterprise = ""
     is_mib = False
     # The appended text matches as a statement, so an unfinished last definition is reported too.
-    for found in _STATEMENT.finditer(_without_prose(text) + "\nEND DEFINITIONS"):
-        is_mib = is_mib or bool(found["name"] or found["imports"])
-        if found["imports"]:
-            module.imports |= _read_imports(found["imports"])
-        elif found["enterprise"]:
-            enterprise = found["enterprise"]
+    for match in _STATEMENT.finditer(_without_prose(text) + "\nEND DEFINITIONS"):
+        is_mib = is_mib or bool(match["name"] or match["imports"])
+        if match["imports"]:
+            module.imports |= _read_imports(match["imports"])
+        elif match["enterprise"]:
+            enterprise = match["enterprise"]
         else:
-            value = found["value"] or ""
+            value = match["value"] or ""
             place = _read_place(f"{enterprise} 0 {value}" if macro == "TRAP-TYPE" else value)
             is_complete = (enterprise and value.strip("{ }").isdigit()) if macro == "TRAP-TYPE" else "{" in value
             if name and place and is_complete:
@@ -176,9 +176,9 @@ def _scan(file: str, text: str, problems: list[str]) -> Iterator[_Definition]:
                 yield module.definitions[name]
             elif name:
                 problems.append(f"{file}: {name} is left out, because its OID cannot be read; correct its ::= line")
-            name, macro, enterprise = found["name"] or "", found["macro"] or "", ""
-            if found["module"]:
-                module = _Module(found["module"], file)
+            name, macro, enterprise = match["name"] or "", match["macro"] or "", ""
+            if match["module"]:
+                module = _Module(match["module"], file)
     if not is_mib:
         problems.append(f"{file}: no definitions found; check that it is a MIB")
 

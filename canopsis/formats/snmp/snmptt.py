@@ -243,12 +243,12 @@ def _build_mapper(
 
 def _convert_oid(text: str, standard_oids: Collection[str]) -> tuple[dict[str, Any], int, dict[str, Any]]:
     """Return a pattern that matches an EVENT's OID, the rule's priority, and an example trap. Raises InputError."""
-    if found := _SYMBOLIC_OID.fullmatch(text):
-        return {"kind": "snmp", "name": found[1]}, _FIRST_PRIORITY, {"oid": "1.3.6.1.3", "name": found[1]}
-    found = _NUMERIC_OID.fullmatch(text)
-    if not found or text.count(".") > MAX_OID_LENGTH:
+    if match := _SYMBOLIC_OID.fullmatch(text):
+        return {"kind": "snmp", "name": match[1]}, _FIRST_PRIORITY, {"oid": "1.3.6.1.3", "name": match[1]}
+    match = _NUMERIC_OID.fullmatch(text)
+    if not match or text.count(".") > MAX_OID_LENGTH:
         raise InputError("OID", text, "numbers with dots, which may end in .*, or the name of a trap")
-    prefix, last = found.groups()
+    prefix, last = match.groups()
     if last != "*":
         return {"kind": "snmp", "oid": prefix + last}, _FIRST_PRIORITY, {"oid": prefix + last, "name": ""}
     operators: dict[str, Any] = {"$regex": "^" + re.escape(prefix)}

@@ -81,7 +81,7 @@ def _examples_of_regex(regex: str) -> list[str]:
         (r"(?<!\\)\[(\w)[^\[\]]*\]", r"\1"),
         (r"(?<!\\)\((?:\?:)?([^|()]*)\|[^()]*\)", r"\1"),
         (r"\\b|(?<!\\)[$^*+?()]", ""),
-        (r"(.)\{(\d\d?)(?:,\d*)?\}", lambda found: found[1] * int(found[2])),
+        (r"(.)\{(\d\d?)(?:,\d*)?\}", lambda match: match[1] * int(match[2])),
         (r"\\(.)", r"\1"),
     ):
         text = re.sub(syntax, replacement, text)

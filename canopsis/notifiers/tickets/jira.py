@@ -182,17 +182,17 @@ class _Jira:
 
     def _closing(self, ticket: FiledTicket, offered: list[_Transition]) -> _Transition:
         wanted = self.settings.transition.casefold()
-        found = [
+        closing = [
             transition
             for transition in offered
             if (transition.name.casefold() == wanted if wanted else transition.to.is_done)
         ]
-        if not found:
+        if not closing:
             lacking = f"called {self.settings.transition}" if wanted else "to a done status"
             names = ", ".join(transition.name for transition in offered) or "none; let the account transition issues"
             reason = f"{ticket.number} has no transition {lacking}: set transition (offered: {names})"
             raise DeliveryError(reason, again=False)
-        return min(found, key=lambda transition: _rank(transition.to))
+        return min(closing, key=lambda transition: _rank(transition.to))
 
     def _resolved(self, screen: _Screen) -> dict[str, Any]:
         """Return the request fields that set an issue's resolution, such as Done, during a workflow transition.

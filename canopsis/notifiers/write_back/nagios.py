@@ -99,20 +99,20 @@ class Nagios:
 
     def acknowledge(self, problem: Problem) -> Receipt:
         kind = "service" if problem.service else "host"
-        found = self._status(problem.marker, query=kind, **_names_of(problem))[kind]
-        last_ok = found["last_time_ok" if problem.service else "last_time_up"] / 1000
+        status = self._status(problem.marker, query=kind, **_names_of(problem))[kind]
+        last_ok = status["last_time_ok" if problem.service else "last_time_up"] / 1000
         if last_ok > problem.acknowledged_at:
             return tool.PROBLEM_ENDED
-        if found["status"] in ("ok", "up", "pending"):
+        if status["status"] in ("ok", "up", "pending"):
             raise DeliveryError("Nagios does not show the problem yet; Canopsis will retry", again=True)
-        if found["problem_has_been_acknowledged"]:
+        if status["problem_has_been_acknowledged"]:
             return tool.ALREADY_ACKNOWLEDGED
         details = {"com_author": problem.author, "com_data": problem.comment, "sticky_ack": "on"}
         return self._command("acknowledge", problem.marker, problem.host, problem.service, **details)
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
-        found = self._status(problem.marker, query="commentlist", details="true", hostname=problem.host)
-        if not any(problem.marker in comment["comment_data"] for comment in found["commentlist"].values()):
+        status = self._status(problem.marker, query="commentlist", details="true", hostname=problem.host)
+        if not any(problem.marker in comment["comment_data"] for comment in status["commentlist"].values()):
             return tool.NOTHING_TO_REMOVE
         return self._command("unacknowledge", problem.marker, problem.host, problem.service)
 
@@ -162,7 +162,7 @@ class Nagios:
         With a wrong date format or time zone in the settings, a downtime would start at the wrong time.
         """
         form = self._request("GET", f"cmd.cgi?cmd_typ={_COMMANDS['schedule'][0]}").accepted()
-        shown = found[1] if (found := _FORM_TIME.search(form.content.decode(errors="replace"))) else "no time"
+        shown = match[1] if (match := _FORM_TIME.search(form.content.decode(errors="replace"))) else "no time"
         pattern, zone = _DATE_FORMATS[self.settings.date_format], zone_of(self.settings.timezone)
         try:
             seconds = datetime.strptime(shown, pattern).replace(tzinfo=zone).timestamp()

@@ -55,10 +55,10 @@ class Zabbix:
         if not open_problems:
             name = problem.service or problem.host
             return f"nothing was written: Zabbix has no open problem named {name}; it has ended, or has another name"
-        found = [each for each in open_problems if int(each["clock"]) <= problem.acknowledged_at]
-        if not found:
+        matching = [each for each in open_problems if int(each["clock"]) <= problem.acknowledged_at]
+        if not matching:
             return tool.PROBLEM_ENDED
-        ids = [problem["eventid"] for problem in found if problem["acknowledged"] == "0"]
+        ids = [problem["eventid"] for problem in matching if problem["acknowledged"] == "0"]
         if not ids:
             return tool.ALREADY_ACKNOWLEDGED
         change = {"eventids": ids, "action": _ACKNOWLEDGE | _MESSAGE, "message": problem.comment}
@@ -66,8 +66,8 @@ class Zabbix:
         return f"acknowledged the problem {', '.join(ids)}"
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
-        found = self._problems(problem, selectAcknowledges="extend")
-        ids = [each["eventid"] for each in found if each["acknowledged"] == "1" and _is_ours(each, problem.marker)]
+        problems = self._problems(problem, selectAcknowledges="extend")
+        ids = [each["eventid"] for each in problems if each["acknowledged"] == "1" and _is_ours(each, problem.marker)]
         if not ids:
             return tool.NOTHING_TO_REMOVE
         # The gateway recognises our own removal by its marker.
@@ -112,8 +112,8 @@ class Zabbix:
                 "check the name and the user's permissions",
                 again=False,
             )
-        found = self.call("problem.get", {"hostids": [hosts[0]["hostid"]], "output": "extend", **query})
-        return [each for each in found if _belongs_to(each, problem)]
+        problems = self.call("problem.get", {"hostids": [hosts[0]["hostid"]], "output": "extend", **query})
+        return [each for each in problems if _belongs_to(each, problem)]
 
     @cached_property
     def version(self) -> tuple[int, ...]:

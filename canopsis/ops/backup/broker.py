@@ -42,13 +42,13 @@ def missing_definitions(
 
     Queues whose names start with one of ``skip_prefixes`` are omitted, along with their bindings.
     """
-    found = {}
+    missing = {}
     for kind, fields in _IDENTITY_FIELDS.items():
         existing = {_identity(definition, fields) for definition in present.get(kind, ())}
         lacking = [definition for definition in wanted.get(kind, ()) if _identity(definition, fields) not in existing]
         if to_add := [definition for definition in lacking if not _is_skipped(kind, definition, skip_prefixes)]:
-            found[kind] = to_add
-    return found
+            missing[kind] = to_add
+    return missing
 
 
 def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES) -> int:

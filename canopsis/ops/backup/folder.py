@@ -85,7 +85,7 @@ def archives_to_delete(names: Iterable[str], origin: Origin, keep: int, new: str
 
     ``new``, the archive just written, is always kept, even if a wrong clock makes it look old.
     """
-    own = [name for name in names if name != new and (found := NAME.fullmatch(name)) and found[1] == origin.site[:8]]
+    own = [name for name in names if name != new and (match := NAME.fullmatch(name)) and match[1] == origin.site[:8]]
     return sorted(own, reverse=True)[keep - 1 :] if keep else []
 
 

@@ -81,8 +81,8 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
     to = Destination(prefix.path / "var" / "backups" / "changes", 1, passphrase)
     later = msgspec.structs.replace(origin, moment=until)
     if (saved := to.folder / folder.archive_name(later, passphrase)).exists():
-        with suppress(SiteError), opened(saved, passphrase) as found:
-            if found.manifest.origin == later:
+        with suppress(SiteError), opened(saved, passphrase) as archive:
+            if archive.manifest.origin == later:
                 return saved
 
     def fill(writer: Writer) -> Origin:
@@ -121,7 +121,7 @@ def _writers(prefix: Prefix) -> list[str]:
 
 
 def _require_no_remote_engines(db: Store) -> None:
-    hosts = {str(found["host"]) for found in leases.instances(db, leases.ALIVE_SECONDS)} - {socket.gethostname()}
+    hosts = {str(instance["host"]) for instance in leases.instances(db, leases.ALIVE_SECONDS)} - {socket.gethostname()}
     if hosts:
         raise SiteError(f"engines run on {', '.join(sorted(hosts))}: stop them and the web servers there first")
 

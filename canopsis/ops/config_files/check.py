@@ -31,12 +31,12 @@ def problems(prefix: Prefix) -> list[ConfigProblem]:
     """
     control = files.load_unchecked(prefix, HYPCONTROL)
     services = {service for section in control.sections.values() for service in section.get("services", ())}
-    found = _check_has_services(prefix, control, services)
+    all_problems = _check_has_services(prefix, control, services)
     for file in FILES.values():
         is_needed = file is HYPCONTROL or (not file.optional and not services.isdisjoint(file.readers))
         if is_needed or prefix.etc(file.name).exists():
-            found += _check_file(prefix, file)
-    return [*found, *_check_packages({problem.section for problem in found})]
+            all_problems += _check_file(prefix, file)
+    return [*all_problems, *_check_packages({problem.section for problem in all_problems})]
 
 
 def _check_has_services(prefix: Prefix, control: ParsedFile, services: Collection[str]) -> list[ConfigProblem]:
@@ -49,26 +49,26 @@ def _check_has_services(prefix: Prefix, control: ParsedFile, services: Collectio
 def _check_file(prefix: Prefix, file: File) -> list[ConfigProblem]:
     values = files.load_unchecked(prefix, file)
     shown = prefix.shown(prefix.etc(file.name))
-    found = [*values.problems, *_check_mode(prefix, file, shown)]
+    file_problems = [*values.problems, *_check_mode(prefix, file, shown)]
     if file is CHAIN and not any(not p.section for p in values.problems):
-        found += _check_chain(values, shown)
+        file_problems += _check_chain(values, shown)
     if file is WEBSERVER:
-        found += settings.login_problems(values, shown)
+        file_problems += settings.login_problems(values, shown)
     if file is GATEWAY and not values.problems:
         try:
             files.gateway(prefix)
         except ConfigError as error:
-            found.append(ConfigProblem(shown, "", "", str(error).removeprefix(f"{file.name}, ")))
-    return found
+            file_problems.append(ConfigProblem(shown, "", "", str(error).removeprefix(f"{file.name}, ")))
+    return file_problems
 
 
 def _check_chain(values: ParsedFile, shown: str) -> Iterator[ConfigProblem]:
-    chain, found = settings.chain_of(values), registry.discover_engines()
-    for fault in faults(chain.links(), found.things, found.broken):
+    chain, discovered = settings.chain_of(values), registry.discover_engines()
+    for fault in faults(chain.links(), discovered.things, discovered.broken):
         yield ConfigProblem(shown, f"{ENGINE}{fault.engine}" if fault.engine else "", fault.key, fault.text())
     for engine in chain.engines:
-        if engine.name in found.things:
-            yield from _check_options(found.things[engine.name], engine, shown)
+        if engine.name in discovered.things:
+            yield from _check_options(discovered.things[engine.name], engine, shown)
 
 
 def _check_options(manifest: Manifest, engine: EngineSettings, shown: str) -> Iterator[ConfigProblem]:

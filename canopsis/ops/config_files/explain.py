@@ -74,11 +74,11 @@ def find(wanted: str) -> list[DocumentedKey]:
     """
     section, dot, key = wanted.rpartition(".")
     general = f"{ENGINE}NAME.{key}" if dot and section.startswith(ENGINE) else wanted
-    found = [entry for entry in entries() if {wanted, general} & entry.names()]
-    if not found:
+    matching = [entry for entry in entries() if {wanted, general} & entry.names()]
+    if not matching:
         hint = suggest_names(wanted, {entry.key.name for entry in entries()}, what="keys")
         raise ConfigError(f"{wanted}: no such key, section or file; {hint}")
-    return found
+    return matching
 
 
 def explain(entry: DocumentedKey) -> str:

@@ -166,7 +166,7 @@ def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: 
 
 
 def _fill_section(values: ParsedFile, name: str, keys: Mapping[str, Key], given: Mapping[str, str], shown: str) -> None:
-    found = values.sections.setdefault(name, {})
+    section_values = values.sections.setdefault(name, {})
     for unknown in given.keys() - keys.keys():
         hint = suggest_names(unknown, keys, what="allowed keys")
         values.problems.append(ConfigProblem(shown, name, unknown, f"unknown key; {hint}"))
@@ -176,7 +176,7 @@ def _fill_section(values: ParsedFile, name: str, keys: Mapping[str, Key], given:
             values.problems.append(ConfigProblem(shown, name, key.name, f"missing. Set it to {key.kind.allowed}."))
             continue
         try:
-            found[key.name] = _read_value(key, content.strip())
+            section_values[key.name] = _read_value(key, content.strip())
         except ValueError as error:
             # A value with an @ may be a URL with a password, even if the key is not a secret.
             value = "the value" if key.secret or "@" in content else shorten(content)

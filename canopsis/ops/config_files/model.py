@@ -90,12 +90,12 @@ class File:
 def _declared_keys(settings: type) -> list[tuple[str, Key]]:
     """Return a (section name, configuration key) pair for each annotated field of a settings class."""
     hints = get_type_hints(settings, include_extras=True)
-    found = []
+    declared = []
     for field in fields(settings) if is_dataclass(settings) else msgspec.structs.fields(settings):
         if hasattr(hints[field.name], "__metadata__"):
             type_, meta = get_args(hints[field.name])
-            found.append(((meta.extra or {}).get("section", ""), _key_of(field.name, type_, meta, field.default)))
-    return found
+            declared.append(((meta.extra or {}).get("section", ""), _key_of(field.name, type_, meta, field.default)))
+    return declared
 
 
 def keys_of_options(settings: type, section: str = "") -> tuple[Key, ...]:

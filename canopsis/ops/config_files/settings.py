@@ -62,12 +62,12 @@ def chain(prefix: Prefix) -> ChainSettings:
 
 def chain_of(values: ParsedFile) -> ChainSettings:
     """Build the pipeline settings from a parsed amqp2engines.conf, in file order. Skip invalid engine sections."""
-    found = {
+    sections = {
         name: keys
         for name, keys in values.sections.items()
         if name.startswith(ENGINE) and keys.keys() >= _REQUIRED_ENGINE_KEYS
     }
-    engines = tuple(_engine(name.removeprefix(ENGINE), keys) for name, keys in found.items())
+    engines = tuple(_engine(name.removeprefix(ENGINE), keys) for name, keys in sections.items())
     return ChainSettings(engines, values.sections.get("chain", {}).get("partitions", 1))
 
 

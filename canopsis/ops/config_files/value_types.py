@@ -264,10 +264,10 @@ def _optional_origin(value: str) -> str:
 
 
 def _origin(value: str) -> str:
-    found = _ORIGIN.fullmatch(value)
-    port = found and found["port"]
+    match = _ORIGIN.fullmatch(value)
+    port = match and match["port"]
     # Browsers omit the default port, so an origin that includes it would never match.
-    if not found or (port and (not 0 < int(port) < 65536 or int(port) == _DEFAULT_PORTS[found["scheme"]])):
+    if not match or (port and (not 0 < int(port) < 65536 or int(port) == _DEFAULT_PORTS[match["scheme"]])):
         raise ValueError(value)
     return value
 

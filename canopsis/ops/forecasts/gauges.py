@@ -40,8 +40,8 @@ def read(prefix: Prefix, status: Mapping[str, Any] | None) -> list[Gauge]:
 
 def _memory() -> Iterator[Gauge]:
     try:
-        found = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
-        yield Gauge("memory", "", found["MemAvailable"] - int(found["MemTotal"] * _MEMORY_RESERVE))
+        sizes = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
+        yield Gauge("memory", "", sizes["MemAvailable"] - int(sizes["MemTotal"] * _MEMORY_RESERVE))
     except (OSError, KeyError):
         return  # A sandbox may hide /proc/meminfo.
 

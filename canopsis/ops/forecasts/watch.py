@@ -42,8 +42,8 @@ def record(prefix: Prefix, now: float) -> None:
 def fetch_status(prefix: Prefix) -> dict[str, Any] | None:
     """Return the API's status, or None if it is unavailable, so that measuring continues during an outage."""
     with suppress(SiteError, ConfigError):
-        found: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
-        return found
+        status: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
+        return status
     return None
 
 
@@ -55,12 +55,12 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
     """
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
-    found = [forecast.build_forecast(host, limit) for limit in limits]
+    forecasts = [forecast.build_forecast(host, limit) for limit in limits]
     if events := [
-        _event(forecast, host, now) for forecast in found if forecast.state != "ok" or forecast.subject in raised
+        _event(forecast, host, now) for forecast in forecasts if forecast.state != "ok" or forecast.subject in raised
     ]:
         api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
-    return [forecast.subject for forecast in found if forecast.state != "ok"]
+    return [forecast.subject for forecast in forecasts if forecast.state != "ok"]
 
 
 def _event(found: Forecast, host: str, now: float) -> dict[str, object]:

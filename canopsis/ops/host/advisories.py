@@ -18,15 +18,15 @@ OLDEST_MAINTAINED_SERIES = (7, 0)
 
 def describe_vulnerability(version: str) -> str:
     """Describe the known vulnerability of a MongoDB version, or return an empty string if it has none."""
-    found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
-    if not found:
+    match = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
+    if not match:
         return ""
-    major, minor, patch = map(int, found.groups())
+    major, minor, patch = map(int, match.groups())
     if (major, minor) < OLDEST_MAINTAINED_SERIES:
-        return f"{found[0]} no longer gets security fixes"
+        return f"{match[0]} no longer gets security fixes"
     fixed_patch = FIRST_FIXED_PATCH.get((major, minor), 0)
     if patch < fixed_patch:
-        return f"{found[0]} can be crashed without a login (CVE-2026-9740, fixed in {major}.{minor}.{fixed_patch})"
+        return f"{match[0]} can be crashed without a login (CVE-2026-9740, fixed in {major}.{minor}.{fixed_patch})"
     return ""
 
 

@@ -107,8 +107,8 @@ def settle(prefix: Prefix, say: ProgressCallback) -> None:
 
 def unresponsive_pid(prefix: Prefix) -> int:
     """Return the pid of supervisord if it is running but unresponsive, else 0."""
-    found = running(prefix)
-    return found.pid if found is not None and not answers(prefix) else 0
+    supervisord = running(prefix)
+    return supervisord.pid if supervisord is not None and not answers(prefix) else 0
 
 
 def running(prefix: Prefix) -> Process | None:
@@ -127,14 +127,16 @@ def all_running(prefix: Prefix) -> list[Process]:
 
 def keepers(prefix: Prefix) -> list[Process]:
     """Return the processes that restart this installation's supervisord if it is killed."""
-    found = (p for p in processes.all_processes() if p.command[1:3] == ("-m", _KEEPER))
-    return [p for p in found if any(_is_same_file(p, value, prefix.path) for value in p.command[3:])]
+    matching = (p for p in processes.all_processes() if p.command[1:3] == ("-m", _KEEPER))
+    return [p for p in matching if any(_is_same_file(p, value, prefix.path) for value in p.command[3:])]
 
 
 def watchdogs(prefix: Prefix) -> list[Process]:
     """Return this installation's ``canopsis watchdog run`` processes. There should be at most one."""
-    found = (p for p in processes.all_processes() if p.command[-2:] == WATCHDOG_COMMAND and VARIABLE in p.environment)
-    return [p for p in found if _is_same_file(p, p.environment[VARIABLE], prefix.path)]
+    matching = (
+        p for p in processes.all_processes() if p.command[-2:] == WATCHDOG_COMMAND and VARIABLE in p.environment
+    )
+    return [p for p in matching if _is_same_file(p, p.environment[VARIABLE], prefix.path)]
 
 
 def _has_current_keeper(prefix: Prefix) -> bool:
@@ -161,10 +163,10 @@ def _is_same_file(process: Process, value: str, path: Path) -> bool:
 
 def _await_transition(prefix: Prefix, say: ProgressCallback) -> None:
     """Wait until supervisord has finished starting or stopping. Raises SiteError if it hangs."""
-    found = running(prefix)
-    if found is None:
+    supervisord = running(prefix)
+    if supervisord is None:
         return
-    say(f"waiting for supervisord (pid {found.pid}), which is starting or stopping")
+    say(f"waiting for supervisord (pid {supervisord.pid}), which is starting or stopping")
     # Search again on each poll: the process may be a dead supervisord's forked child that is about to exec.
     until(lambda: answers(prefix) or running(prefix) is None, _START_TIMEOUT)
     if Supervisor(prefix.socket).is_shutting_down():
@@ -188,8 +190,8 @@ def _launch(prefix: Prefix, *, everything: bool) -> None:
     with tempfile.TemporaryFile("w+") as output:
         process = _spawn(prefix, output, _environment(prefix, everything=everything))
         # supervisord daemonizes before it is ready, so the exit of this process does not mean success or failure.
-        found = until(lambda: _startup_state(process, prefix), _START_TIMEOUT)
-        if found != "up":
+        state = until(lambda: _startup_state(process, prefix), _START_TIMEOUT)
+        if state != "up":
             raise SiteError(_describe_start_failure(prefix, output))
 
 

@@ -50,13 +50,13 @@ def end(
     Each program gets its configured stop signal and timeout, then SIGKILL. The broker and the database stop last.
     ``only`` limits this to the named programs. Raises SiteError if a process does not exit.
     """
-    found = _find_selected(prefix, only)
-    if not found:
+    selected = _find_selected(prefix, only)
+    if not selected:
         return []
-    names = sorted({_name(process) for process in found.values()})
+    names = sorted({_name(process) for process in selected.values()})
     say(f"left behind by an earlier supervisord: {', '.join(names)}; stopping")
-    first = [head for head in main_processes(found) if _name(head) not in _STOPPED_LAST]
-    last = [head for head in main_processes(found) if _name(head) in _STOPPED_LAST]
+    first = [head for head in main_processes(selected) if _name(head) not in _STOPPED_LAST]
+    last = [head for head in main_processes(selected) if _name(head) in _STOPPED_LAST]
     for wave in (first, last):
         _stop_together(wave, files)
     # Stop any child processes that outlived their programs.

@@ -49,10 +49,10 @@ def _rabbitmq(prefix: Prefix, _program: ProgramFile) -> Probe | None:
 
 
 def _webserver(_prefix: Prefix, program: ProgramFile) -> Probe | None:
-    found = _BIND_OF_GUNICORN.search(program.command)
-    if not found:
+    match = _BIND_OF_GUNICORN.search(program.command)
+    if not match:
         return None
-    host, port = found[1].strip("[]"), int(found[2])
+    host, port = match[1].strip("[]"), int(match[2])
     certificate = _CERTIFICATE_OF_GUNICORN.search(program.command)
     return _healthz(host, port, Path(certificate[1]) if certificate else None)
 
@@ -91,10 +91,10 @@ def _healthz(host: str, port: int, certificate: Path | None) -> Probe:
 def is_here(host: str) -> bool:
     """Return whether a host name or address refers to this machine, by trying to bind a socket to it."""
     try:
-        found = socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM)
+        resolved = socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM)
     except OSError:
         return False
-    return any(_can_bind(family, address) for family, _, _, _, address in found)
+    return any(_can_bind(family, address) for family, _, _, _, address in resolved)
 
 
 def _can_bind(family: int, address: tuple[str | int, ...] | tuple[int, bytes]) -> bool:

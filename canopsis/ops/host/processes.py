@@ -77,11 +77,11 @@ def _strings(path: Path) -> tuple[str, ...]:
 
 def ancestors(pid: int, processes: Iterable[Process]) -> set[int]:
     parents = {process.pid: process.parent for process in processes}
-    found: set[int] = set()
-    while pid and pid not in found:
-        found.add(pid)
+    pids: set[int] = set()
+    while pid and pid not in pids:
+        pids.add(pid)
         pid = parents.get(pid, 0)
-    return found
+    return pids
 
 
 def end(pids: Iterable[int], signal_number: signal.Signals, timeout: float) -> list[int]:

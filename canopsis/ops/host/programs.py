@@ -78,8 +78,8 @@ def members(service: str, programs: Collection[str]) -> list[str]:
 
     Raises InputError, listing the known services, if there is no match.
     """
-    if found := [name for name in programs if _service(name) == service]:
-        return sorted(found)
+    if names := [name for name in programs if _service(name) == service]:
+        return sorted(names)
     if service == ENGINES:
         raise SiteError(f"{ENGINES}: no engine-* program in etc/engines/; site.yml writes them")
     if service in programs:

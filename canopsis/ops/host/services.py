@@ -131,10 +131,10 @@ def status(prefix: Prefix, service: str | None = None) -> list[ProgramState]:
     files = programs.read_all(prefix)
     if not daemon.answers(prefix):
         return _without_supervisord(prefix, files, service)
-    found = {program.name: program for program in Supervisor(prefix.socket).programs()}
-    names = files.keys() | found.keys()
+    by_name = {program.name: program for program in Supervisor(prefix.socket).programs()}
+    names = files.keys() | by_name.keys()
     wanted = programs.members(service, names) if service else sorted(names)
-    return [_to_state(name, found.get(name)) for name in wanted]
+    return [_to_state(name, by_name.get(name)) for name in wanted]
 
 
 def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], service: str | None) -> list[ProgramState]:
@@ -257,9 +257,9 @@ def _await_ready(
     ready: dict[str, ProgramOutcome] = {}
 
     def all_ready() -> bool:
-        found = {program.name: program for program in supervisor.programs()}
+        by_name = {program.name: program for program in supervisor.programs()}
         for name, (watch, probe) in list(left.items()):
-            program = found.get(name) or Program(name, name, "UNKNOWN", "no longer known to supervisord")
+            program = by_name.get(name) or Program(name, name, "UNKNOWN", "no longer known to supervisord")
             if watch.verdict(program, probe):
                 ready[name] = watch.outcome(program, time.monotonic() - begin)
                 del left[name]

@@ -31,9 +31,9 @@ def delegate_to_system(argv: Sequence[str]) -> None:
     prefix = Prefix.find()
     if argv[0] in _canopsis_services(prefix) or not _is_system_service(argv[0]):
         return
-    found = _system_command(prefix)
-    if found:
-        os.execv(found, [found, *argv])  # noqa: S606 - forwards the user's own arguments
+    command = _system_command(prefix)
+    if command:
+        os.execv(command, [command, *argv])  # noqa: S606 - forwards the user's own arguments
 
 
 def _canopsis_services(prefix: Prefix) -> set[str]:
@@ -53,8 +53,8 @@ def _is_system_service(name: str) -> bool:
 def _system_command(prefix: Prefix) -> str:
     """Return the path of the operating system's ``service`` command, or an empty string if there is none."""
     folders = [*os.environ.get("PATH", "").split(os.pathsep), *_SYSTEM_FOLDERS]
-    found = (shutil.which(COMMAND, path=folder) for folder in folders if folder)
-    return next((path for path in found if path and not _inside(Path(path), prefix)), "")
+    candidates = (shutil.which(COMMAND, path=folder) for folder in folders if folder)
+    return next((path for path in candidates if path and not _inside(Path(path), prefix)), "")
 
 
 def _inside(path: Path, prefix: Prefix) -> bool:

@@ -37,19 +37,19 @@ _MAX_FILE_BYTES = 1 << 20
 
 def collect_from_files(prefix: Prefix) -> set[str]:
     """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase and keys of backups."""
-    found = {line for name in _SECRET_FILES for line in read(prefix.path / name).split()}
+    secrets = {line for name in _SECRET_FILES for line in read(prefix.path / name).split()}
     for path in prefix.etc("").rglob("*"):
         text = read(path)
-        found.update(value.strip().strip("\"'") for value in _SECRET_LINE.findall(text))
-        found.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
+        secrets.update(value.strip().strip("\"'") for value in _SECRET_LINE.findall(text))
+        secrets.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
     with suppress(yaml.YAMLError):
-        found.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
+        secrets.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
     backup = files.load_unchecked(prefix, BACKUP).sections.get("backup", {})
     if name := backup.get("passphrase_file"):
-        found.update(read(prefix.path / name).splitlines()[:1])
+        secrets.update(read(prefix.path / name).splitlines()[:1])
     if name := backup.get("credentials_file"):
-        found.update(value.strip() for value in _SECRET_LINE.findall(read(prefix.path / name)))
-    return found | set(_declared_secrets(prefix))
+        secrets.update(value.strip() for value in _SECRET_LINE.findall(read(prefix.path / name)))
+    return secrets | set(_declared_secrets(prefix))
 
 
 def read(path: Path) -> str:

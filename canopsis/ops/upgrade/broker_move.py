@@ -92,11 +92,11 @@ class Move:
 
     def pack(self) -> list[str]:
         """Move all remaining messages from the old cluster to files on this host."""
-        found, spool = self._save_definitions("last.json"), Spool(self._folder)
-        with self._temporary_user(found) as settings:
+        definitions, spool = self._save_definitions("last.json"), Spool(self._folder)
+        with self._temporary_user(definitions) as settings:
             # Repeat until nothing is left: an expiring message may be dead-lettered to a queue that was already
             # emptied.
-            counts = iter(lambda: sum(_spool_queue(settings, queue, spool) for queue in found["queues"]), 0)
+            counts = iter(lambda: sum(_spool_queue(settings, queue, spool) for queue in definitions["queues"]), 0)
             return [f"take {sum(counts)} messages out of the old cluster"]
 
     def retire(self) -> list[str]:
@@ -124,13 +124,13 @@ class Move:
         return [f"put {count} messages into the new cluster"]
 
     def _save_definitions(self, name: str) -> Definitions:
-        found = rabbitmqctl.export_definitions(self.prefix)
-        write_atomically(self._folder / name, json.dumps(found).encode())
-        return found
+        definitions = rabbitmqctl.export_definitions(self.prefix)
+        write_atomically(self._folder / name, json.dumps(definitions).encode())
+        return definitions
 
     def _load_definitions(self, name: str) -> Definitions:
-        found: Definitions = json.loads((self._folder / name).read_bytes())
-        return found
+        definitions: Definitions = json.loads((self._folder / name).read_bytes())
+        return definitions
 
     def _drain(self) -> None:
         """Wait until the engines have emptied their queues or have stopped making progress."""
@@ -150,7 +150,7 @@ class Move:
         rabbitmqctl.import_definitions(self.prefix, {"vhosts": wanted["vhosts"], "policies": without_mirroring(wanted)})
         with self._temporary_user(wanted) as settings, closing(connect(settings, _MIGRATION_USER)) as connection:
             topology.declare(connection, chain_of(wanted, settings.vhost))
-        rest = {kind: found for kind, found in wanted.items() if kind not in _LOGINS}
+        rest = {kind: definitions for kind, definitions in wanted.items() if kind not in _LOGINS}
         broker.import_missing(self.prefix, rest, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
 
     @contextmanager

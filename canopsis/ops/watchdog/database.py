@@ -49,12 +49,12 @@ class OptionalDatabase:
         # A restored backup can have other settings under the same version numbers.
         if time.monotonic() - self._read_at > REREAD_INTERVAL:
             self._versions = {}
-        found = self._ask(lambda db: rules.read_if_changed(db, [kind.name for kind in KINDS], self._versions))
-        inactive = None if found is None else self._ask(inactive_contacts.find_ids)
-        if found is None or inactive is None:
+        changed = self._ask(lambda db: rules.read_if_changed(db, [kind.name for kind in KINDS], self._versions))
+        inactive = None if changed is None else self._ask(inactive_contacts.find_ids)
+        if changed is None or inactive is None:
             return None
-        self._versions, self._read_at = dict(found.versions), time.monotonic()
-        return {**found.of_kind, INACTIVE: [{"id": contact_id} for contact_id in inactive]}
+        self._versions, self._read_at = dict(changed.versions), time.monotonic()
+        return {**changed.of_kind, INACTIVE: [{"id": contact_id} for contact_id in inactive]}
 
     def claim(self, key: str) -> bool | None:
         """Return whether this host is the one to report an outage, or None if the database is unavailable."""

@@ -148,14 +148,14 @@ def mask_numbers(text: str) -> str:
 
 def source_of(body: bytes) -> str:
     """Identify a message's source from its JSON fields. Falls back to the start of the body, with numbers masked."""
-    found: object = None
+    decoded: object = None
     if len(body) <= _MAX_PARSED_BYTES:
         try:
-            found = msgspec.json.decode(body)
+            decoded = msgspec.json.decode(body)
         except (msgspec.MsgspecError, ValueError, RecursionError):
-            found = None
-    if isinstance(found, dict) and any(name in found for name in _SOURCE_FIELDS):
-        return repr([shorten(found.get(name), 256) for name in _SOURCE_FIELDS])
+            decoded = None
+    if isinstance(decoded, dict) and any(name in decoded for name in _SOURCE_FIELDS):
+        return repr([shorten(decoded.get(name), 256) for name in _SOURCE_FIELDS])
     return mask_numbers(body[:_PREFIX_BYTES].decode("utf-8", "backslashreplace"))
 
 

@@ -83,7 +83,7 @@ class Lease:
             self._begun = True
         leases.announce(self._db, instance.process, instance.host, instance.number, self._facts())
         if self._partitions:
-            alive = [found["_id"] for found in leases.instances(self._db, instance.lease_time, instance.process)]
+            alive = [other["_id"] for other in leases.instances(self._db, instance.lease_time, instance.process)]
             self.wanted = (
                 assigned_partitions(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
             )

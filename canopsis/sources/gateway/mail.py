@@ -129,7 +129,7 @@ def _recipients(mail: Mail) -> list[str]:
 
 
 def _without_names(header: str) -> str:
-    return _NAME_OR_COMMENT.sub(lambda found: found[1] or " ", header)
+    return _NAME_OR_COMMENT.sub(lambda match: match[1] or " ", header)
 
 
 def _find_address(text: str) -> str:
@@ -138,8 +138,8 @@ def _find_address(text: str) -> str:
     Python's parser returns nothing or a part of the name if the name has punctuation and no quotes.
     """
     candidates = [*reversed(_IN_BRACKETS.findall(text)), text]
-    addresses = (found[0] for candidate in candidates if (found := _ADDRESS.search(candidate)))
-    local_names = (found[0] for candidate in candidates if (found := _LOCAL_NAME.fullmatch(candidate.strip())))
+    addresses = (match[0] for candidate in candidates if (match := _ADDRESS.search(candidate)))
+    local_names = (match[0] for candidate in candidates if (match := _LOCAL_NAME.fullmatch(candidate.strip())))
     return (next(addresses, "") or next(local_names, "")).lower()
 
 

@@ -74,38 +74,38 @@ def map_message(message: Message, mappers: Mappers, gateway: str, now: float) ->
         if not isinstance(event, dict):
             return Mapped(EVENT_MAPPER, [InvalidEvent("event", event, "an object")])
         return Mapped(EVENT_MAPPER, [event | {"timestamp": message["received"], "event_id": message["id"]}])
-    found = _find_own_mapper(message, mappers, gateway, now)
-    if found is None and (found := next(standard_mappers().matching(message, now), None)):
+    mapper = _find_own_mapper(message, mappers, gateway, now)
+    if mapper is None and (mapper := next(standard_mappers().matching(message, now), None)):
         message = message | interface_of(message) if message["name"] in LINK_TRAPS else message
-    if found is None:
+    if mapper is None:
         return Mapped("", [])
-    results = list(islice(found.act(message, now), MAX_EVENTS + 1))
+    results = list(islice(mapper.act(message, now), MAX_EVENTS + 1))
     if len(results) > MAX_EVENTS:
         too_many = InvalidEvent.over_limit("each", len(results), f"at most {MAX_EVENTS} events of a message")
-        return Mapped(found.rule.id, [too_many])
+        return Mapped(mapper.rule.id, [too_many])
     for number, result in enumerate(results):
         if not isinstance(result, InvalidEvent):
             result.setdefault("timestamp", message["received"])
             result["connector"], result["connector_name"] = message["kind"], gateway
             result["event_id"] = f"{message['id']}.{number}" if number else message["id"]
-    return Mapped(found.rule.id, results)
+    return Mapped(mapper.rule.id, results)
 
 
 def _find_own_mapper(message: Message, mappers: Mappers, gateway: str, now: float) -> _LoadedMapper | None:
     """Return the first user-defined mapping rule that matches. A trap's OID matches with or without SNMPv1's 0."""
-    found = next((loaded for loaded in mappers.matching(message, now) if loaded.rule.is_for(gateway)), None)
+    mapper = next((loaded for loaded in mappers.matching(message, now) if loaded.rule.is_for(gateway)), None)
     if message["kind"] != "snmp":
-        return found
+        return mapper
 
     oid = str(message.get("oid"))
     other_oid = other_form(oid)
     for candidate in mappers.matching(message | {"oid": other_oid}, now):
-        if found is not None and found.place <= candidate.place:
+        if mapper is not None and mapper.place <= candidate.place:
             break
         # A pattern that excludes the trap, or one with a wildcard, must not take it by its other form.
         if candidate.rule.is_for(gateway) and _lists_oid(candidate, other_oid):
-            return found if found is not None and _lists_oid(found, oid) else candidate
-    return found
+            return mapper if mapper is not None and _lists_oid(mapper, oid) else candidate
+    return mapper
 
 
 def _lists_oid(mapper: _LoadedMapper, oid: str) -> bool:

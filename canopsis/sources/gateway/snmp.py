@@ -211,11 +211,11 @@ def _agent(address: object) -> str:
 
 
 def _read_varbinds(reader: Reader) -> list[Message]:
-    found = []
+    varbinds = []
     while reader:
         pair = reader.sequence()
-        found.append({"oid": pair.oid(), "value": _value_of(*pair.value())})
-    return found
+        varbinds.append({"oid": pair.oid(), "value": _value_of(*pair.value())})
+    return varbinds
 
 
 def _value_of(tag: int, content: bytes) -> str | float | None:

@@ -135,10 +135,10 @@ def _take_stamp(header: Header, stamp: re.Match[str], received: float, zone: tzi
 
 
 def _take_host(header: Header) -> None:
-    found = _HOST.match(header.text) or _BARE_HOST.match(header.text)
-    if found is None:
+    match = _HOST.match(header.text) or _BARE_HOST.match(header.text)
+    if match is None:
         return
-    word, rest = found[1], header.text[found.end() :]
+    word, rest = match[1], header.text[match.end() :]
     if not (word.isalpha() and _starts_sentence(word, rest)):
         header.host, header.text = word, rest
 
@@ -158,11 +158,11 @@ def _starts_sentence(word: str, rest: str) -> bool:
 @lru_cache(64)
 def fixed_zone(name: str) -> tzinfo | None:
     """Return the zone for ``UTC``, ``GMT`` or an offset such as ``+0530``. Other names are ambiguous."""
-    found = _OFFSET.fullmatch(name) if name else None
-    if found is None or int(found[2] or 0) >= 24:
+    match = _OFFSET.fullmatch(name) if name else None
+    if match is None or int(match[2] or 0) >= 24:
         return None
-    offset = timedelta(hours=int(found[2] or 0), minutes=int(found[3] or 0))
-    return timezone(-offset if found[1] == "-" else offset)
+    offset = timedelta(hours=int(match[2] or 0), minutes=int(match[3] or 0))
+    return timezone(-offset if match[1] == "-" else offset)
 
 
 def iso_time(text: str, zone: tzinfo) -> str:

@@ -59,8 +59,8 @@ def _state_of(priority: str | None) -> int:
 
 def _zabbix_host(alert: OpsgenieAlert) -> str | None:
     """Return the host of an alert from Zabbix's Opsgenie media type, which names it only in the description."""
-    found = _ZABBIX_HOST_LINE.search(alert.description or "") if alert.source == "Zabbix" else None
-    return found[1] if found else None
+    match = _ZABBIX_HOST_LINE.search(alert.description or "") if alert.source == "Zabbix" else None
+    return match[1] if match else None
 
 
 def _team_of(alert: OpsgenieAlert) -> object:

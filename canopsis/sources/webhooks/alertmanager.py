@@ -126,7 +126,7 @@ def _extra(
     alert: Mapping[str, Any], notification: Mapping[str, Any], labels: Mapping[str, str], annotations: Mapping[str, str]
 ) -> dict[str, Any]:
     runbook = next(filter(is_web_url, (annotations.get("runbook_url"), annotations.get("runbook"))), None)
-    found: dict[str, Any] = {
+    extra: dict[str, Any] = {
         # An alarm stores no annotations, so the runbook goes into its entity's infos.
         "infos": runbook and {RUNBOOK_INFO: runbook},
         "severity": labels.get("severity"),
@@ -140,7 +140,7 @@ def _extra(
         # The number of alerts that the sender omitted from this payload.
         "truncated_alerts": notification.get("truncatedAlerts"),
     }
-    return without_empty(found)
+    return without_empty(extra)
 
 
 def _texts(found: object) -> dict[str, str]:

@@ -114,8 +114,8 @@ def _title(context: Mapping[str, Any]) -> object:
 def _target(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | None:
     """Return the name of an alert's target, from its budget scope, configuration items or target ids."""
     scope = _object(context.get("AlertData")).get("Scope")
-    for found in ([scope], alert.get("configurationItems"), alert.get("alertTargetIDs")):
-        match found:
+    for candidates in ([scope], alert.get("configurationItems"), alert.get("alertTargetIDs")):
+        match candidates:
             case [str(name), *_] if name.strip("/"):
                 return name.strip("/").rpartition("/")[2]
     return None

@@ -52,8 +52,8 @@ def listing(db: Store, query: UserQuery) -> Page:
 
 def get(db: Store, name: str) -> Document | None:
     with store_errors("reading users"):
-        found = db[users.COLLECTION].find_one({"_id": name})
-    return _to_api(found) if found else None
+        document = db[users.COLLECTION].find_one({"_id": name})
+    return _to_api(document) if document else None
 
 
 def facts_of(user: User) -> Document:
@@ -75,10 +75,10 @@ def keys(db: Store, query: KeyQuery) -> Page:
     check_paging(query.paging)
     having: Document = {"authkeys.0": {"$exists": True}} | build_filter(_id=query.user)
     with store_errors("reading users"):
-        found = [key for document in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(document)]
+        all_keys = [key for document in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(document)]
     end = query.paging.skip + query.paging.limit
-    more = query.paging.limit > 0 and end < len(found)
-    return Page(len(found), found[query.paging.skip : end], next=end if more else None)
+    more = query.paging.limit > 0 and end < len(all_keys)
+    return Page(len(all_keys), all_keys[query.paging.skip : end], next=end if more else None)
 
 
 def key_facts(user: str, key: AuthKey, used: datetime | None = None) -> Document:

@@ -94,8 +94,8 @@ def listing(db: Store, query: AuditQuery) -> Page:
 
 def get(db: Store, entry_id: str) -> Document | None:
     with store_errors("reading the audit trail"):
-        found = db[COLLECTION].find_one({"_id": entry_id})
-    return None if found is None else _to_api(found)
+        document = db[COLLECTION].find_one({"_id": entry_id})
+    return None if document is None else _to_api(document)
 
 
 def _encode_values(facts: Mapping[str, Any]) -> Document:

@@ -62,10 +62,10 @@ def count_failure(db: Store, key: str, rule: BackoffPolicy) -> bool:
         {"$set": {"expires": {"$add": ["$$NOW", int(RESET_SECONDS * 1000)]}}},
     ]
     with store_errors("counting login attempts"):
-        found = db[COLLECTION].find_one_and_update(
+        document = db[COLLECTION].find_one_and_update(
             {"_id": key}, steps, upsert=True, return_document=ReturnDocument.AFTER
         )
-    return not (found or {}).get("blocked")
+    return not (document or {}).get("blocked")
 
 
 def forget(db: Store, key: str) -> None:

@@ -27,5 +27,5 @@ def take(db: Store, state_sha256: str, provider: str) -> Document | None:
     """Return and delete the data of a pending login, or return None if it is unknown or expired. Raises StoreError."""
     alive = {"_id": state_sha256, "provider": provider, "$expr": {"$gt": ["$expires", "$$NOW"]}}
     with store_errors("reading a pending login"):
-        found = db[COLLECTION].find_one_and_delete(alive)
-    return found["facts"] if found else None
+        document = db[COLLECTION].find_one_and_delete(alive)
+    return document["facts"] if document else None

@@ -69,8 +69,8 @@ def delete(db: Store, token_sha256: str) -> bool:
 def end_login(db: Store, login_sha256: str) -> str | None:
     """End the session created by a single sign-on login, and return its user name, if any. Raises StoreError."""
     with store_errors("writing sessions"):
-        found = db[COLLECTION].find_one_and_delete({"login": login_sha256})
-    return str(found["user"]) if found else None
+        session = db[COLLECTION].find_one_and_delete({"login": login_sha256})
+    return str(session["user"]) if session else None
 
 
 def end(db: Store, user: str | None, but: str = "", bound_to: str | None = None) -> int:

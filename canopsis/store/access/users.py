@@ -131,7 +131,7 @@ def by_key(db: Store, sha256: str) -> User | None:
 
 def listing(db: Store) -> list[User]:
     with store_errors("reading users"):
-        return [read(found) for found in db[COLLECTION].find().sort("_id", ASCENDING)]
+        return [read(document) for document in db[COLLECTION].find().sort("_id", ASCENDING)]
 
 
 def change(
@@ -146,10 +146,10 @@ def change(
     """
 
     def write(session: ClientSession) -> UserUpdate | None:
-        found = db[COLLECTION].find_one({"_id": name}, session=session)
-        if rev is not None and rev != revision(found):
+        document = db[COLLECTION].find_one({"_id": name}, session=session)
+        if rev is not None and rev != revision(document):
             return None
-        old = read(found) if found else None
+        old = read(document) if document else None
         new = wanted(old)
         loses_admin = old is not None and old.administers and not (new and new.administers)
         if loses_admin:
@@ -157,7 +157,7 @@ def change(
         if new is None:
             db[COLLECTION].delete_one({"_id": name}, session=session)
         else:
-            _replace(db, found, new, session)
+            _replace(db, document, new, session)
         if old is not None and new is None:
             user_contacts.mark_user_deleted(db, name, session)
             db[slack_accounts.COLLECTION].delete_one({"user": name}, session=session)
@@ -273,5 +273,5 @@ def adopt_roles(db: Store) -> None:
 
 def _one(db: Store, condition: Document) -> User | None:
     with store_errors("reading users"):
-        found = db[COLLECTION].find_one(condition)
-    return read(found) if found else None
+        document = db[COLLECTION].find_one(condition)
+    return read(document) if document else None

@@ -144,15 +144,15 @@ def followers(db: Store, cause_ids: Collection[str], within: Scope | None, most:
     """Return up to ``most`` open alarms grouped under these causes, without their large fields. Raises StoreError."""
     wanted = restrict_to_scope(ALARM_LIST, folding.grouped_under_pattern(cause_ids), within)
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find(wanted, WITHOUT_LARGE_FIELDS, limit=most))
-    return [msgspec.convert(document, Alarm) for document in found]
+        documents = list(db[COLLECTION].find(wanted, WITHOUT_LARGE_FIELDS, limit=most))
+    return [msgspec.convert(document, Alarm) for document in documents]
 
 
 def matching_ids(db: Store, query: AlarmQuery, most: int) -> list[str]:
     """Return the ids of up to ``most`` alarms that match a query, unordered. Raises InputError, StoreError."""
     wanted = scoped_filter(db, query)
     with store_errors("reading alarms"):
-        return [found["_id"] for found in db[COLLECTION].find(wanted, ["_id"], limit=most)]
+        return [document["_id"] for document in db[COLLECTION].find(wanted, ["_id"], limit=most)]
 
 
 def get(db: Store, alarm_id: str) -> Document | None:
@@ -170,11 +170,11 @@ def list_by_ids(db: Store, alarm_ids: Sequence[str], session: ClientSession | No
         return list(db[COLLECTION].find({"_id": {"$in": list(ids)}}, dict.fromkeys(without, False), session=session))
 
     with store_errors("reading alarms"):
-        found = read(alarm_ids, ALARM_LIST.without)
+        documents = read(alarm_ids, ALARM_LIST.without)
         # Most alarms are open, and their steps are not needed.
-        resolved = [alarm["_id"] for alarm in found if not alarm["open"]]
+        resolved = [alarm["_id"] for alarm in documents if not alarm["open"]]
         with_steps = {alarm["_id"]: alarm for alarm in read(resolved, HIDDEN_FIELDS)} if resolved else {}
-    return {alarm["_id"]: _as_listed(db, with_steps.get(alarm["_id"], alarm)) for alarm in found}
+    return {alarm["_id"]: _as_listed(db, with_steps.get(alarm["_id"], alarm)) for alarm in documents}
 
 
 def get_with_steps(db: Store, alarm_id: str) -> Document | None:
@@ -190,11 +190,11 @@ def _with_older_steps(db: Store, alarm: Document) -> Document:
     if not alarm.get("older"):
         return alarm
     steps = msgspec.convert(alarm["steps"], list[Step])
-    found = alarm_steps.read_older_steps(db, alarm["_id"], alarm["older"], MAX_STEPS_SHOWN - len(steps))
-    if found is None:
+    older = alarm_steps.read_older_steps(db, alarm["_id"], alarm["older"], MAX_STEPS_SHOWN - len(steps))
+    if older is None:
         return alarm
-    shown = restore_steps(steps, msgspec.convert(found[0], list[Step]))
-    return alarm | {"steps": msgspec.to_builtins(shown), "older": found[1]}
+    shown = restore_steps(steps, msgspec.convert(older[0], list[Step]))
+    return alarm | {"steps": msgspec.to_builtins(shown), "older": older[1]}
 
 
 _COUNTED = ("ack", "snooze", "maintenance", "pending_until")

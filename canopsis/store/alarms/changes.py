@@ -104,5 +104,5 @@ def _current_alarms(db: Store, changed: Sequence[str], session: ClientSession) -
 
     The read uses the stream's session, so a replica that lags behind waits until it has these changes.
     """
-    found = alarms.list_by_ids(db, changed, session) if changed else {}
-    return {each: found.get(each) for each in changed}
+    current = alarms.list_by_ids(db, changed, session) if changed else {}
+    return {each: current.get(each) for each in changed}

@@ -81,9 +81,9 @@ def listing(db: Store, query: GroupQuery) -> Page:
     page: list[Document] = [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}]
     stages = [{"$match": alarms.scoped_filter(db, query)}, *_group_stages(query)]
     with store_errors("counting alarms"):
-        [found] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
-    total, end = sum(row["n"] for row in found["all"]), paging.skip + paging.limit
-    data = [_show_group(row) for row in found["page"][: paging.limit]]
+        [facets] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
+    total, end = sum(row["n"] for row in facets["all"]), paging.skip + paging.limit
+    data = [_show_group(row) for row in facets["page"][: paging.limit]]
     return Page(total, data, next=end if data and end < total else None)
 
 

@@ -29,22 +29,24 @@ _LOG = logging.getLogger(__name__)
 def open_alarms(db: Store, entity_ids: Sequence[str]) -> dict[str, Alarm]:
     """Return the open alarm of each entity that has one, by entity id. Raises StoreError."""
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"entity_id": {"$in": list(entity_ids)}, "open": True}))
-    return {document["entity_id"]: msgspec.convert(document, Alarm) for document in found}
+        documents = list(db[COLLECTION].find({"entity_id": {"$in": list(entity_ids)}, "open": True}))
+    return {document["entity_id"]: msgspec.convert(document, Alarm) for document in documents}
 
 
 def by_ids(db: Store, alarm_ids: Sequence[str], attempt: Attempt = skip_nothing) -> list[Alarm]:
     """Return the alarms with these ids, open or resolved. Unknown ids are skipped. Raises StoreError."""
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}))
-    return _decode_valid(found, attempt)
+        documents = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}))
+    return _decode_valid(documents, attempt)
 
 
 def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
     """Return (id, entity id) of each open or resolved alarm grouped under a cause, oldest first. Raises StoreError."""
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
-    return [(alarm["_id"], alarm["entity_id"]) for alarm in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]
+        documents = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
+    return [
+        (alarm["_id"], alarm["entity_id"]) for alarm in sorted(documents, key=lambda x: (x["created"], x["entity_id"]))
+    ]
 
 
 def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
@@ -53,17 +55,17 @@ def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
     Raises StoreError.
     """
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, WITHOUT_LARGE_FIELDS))
-    return [msgspec.convert(document, Alarm) for document in found]
+        documents = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, WITHOUT_LARGE_FIELDS))
+    return [msgspec.convert(document, Alarm) for document in documents]
 
 
 def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
     """Return the last ``count`` alarms of each entity, open or resolved, the newest first. Raises StoreError."""
-    found: list[Document] = []
+    documents: list[Document] = []
     with store_errors("reading alarms"):
         for entity in entity_ids:
-            found += db[COLLECTION].find({"entity_id": entity}, sort=[("created", DESCENDING)], limit=count)
-    return [msgspec.convert(document, Alarm) for document in found]
+            documents += db[COLLECTION].find({"entity_id": entity}, sort=[("created", DESCENDING)], limit=count)
+    return [msgspec.convert(document, Alarm) for document in documents]
 
 
 def find_due(
@@ -77,8 +79,10 @@ def find_due(
     with store_errors("reading alarms"):
         due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
         ids = [alarm["_id"] for alarm in due if (alarm["_id"], alarm["wake_at"]) not in but]
-        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
-    return _decode_valid(found, attempt)
+        documents = (
+            list(db[COLLECTION].find({"_id": {"$in": ids}}, WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
+        )
+    return _decode_valid(documents, attempt)
 
 
 _BY_WAKE_AT = [("wake_at", ASCENDING)]
@@ -101,8 +105,8 @@ def _read_from_newest(db: Store, entity_ids: Sequence[str], field: str) -> Docum
         {"$group": {"_id": "$entity_id", field: {"$first": f"${field}"}}},
     ]
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].aggregate(stages))
-    return {row["_id"]: row[field] for row in found if row.get(field)}
+        rows = list(db[COLLECTION].aggregate(stages))
+    return {row["_id"]: row[field] for row in rows if row.get(field)}
 
 
 def find_for_windows(
@@ -147,16 +151,18 @@ def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
         **dict.fromkeys((*subject.ENTITY_NAMES, "state", "business_service.name", "business_service.is_budget"), True),
     }
     with store_errors("reading alarms"):
-        found = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
-        return sorted(found, key=lambda alarm: (alarm["component"], alarm.get("resource") or ""))
+        cursor = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
+        return sorted(cursor, key=lambda alarm: (alarm["component"], alarm.get("resource") or ""))
 
 
 def open_followers(db: Store, cause_id: str) -> list[Alarm]:
     """Return the open alarms grouped under a cause, without their history. Raises StoreError."""
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"cause.alarm_id": cause_id, "open": True}, {"steps": False}, hint="by_cause"))
+        documents = list(
+            db[COLLECTION].find({"cause.alarm_id": cause_id, "open": True}, {"steps": False}, hint="by_cause")
+        )
     readable = []
-    for document in found:
+    for document in documents:
         # A damaged follower must not block an action on its cause.
         with suppress(msgspec.ValidationError):
             readable.append(msgspec.convert(document, Alarm))
@@ -187,8 +193,8 @@ def with_timers(db: Store, limit: int = 1000, attempt: Attempt | None = None) ->
     untimed: Document = {"wake_at": None, "$or": _AWAITING_RESOLUTION}
     with store_errors("reading alarms"):
         timed: Document = {"open": True, "$or": [{"wake_at": {"$gt": 0}}, untimed]}
-        found = list(db[COLLECTION].find(timed, WITHOUT_LARGE_FIELDS).limit(limit))
-    return _decode_valid(found, attempt)
+        documents = list(db[COLLECTION].find(timed, WITHOUT_LARGE_FIELDS).limit(limit))
+    return _decode_valid(documents, attempt)
 
 
 def set_wake_at(db: Store) -> None:

@@ -35,9 +35,9 @@ def find_ids_by_state(db: Store, collection: str, wanted: Condition) -> dict[str
 
             for alarm in batch:
                 cause_id = "" if alarm.cause is None else alarm.cause.alarm_id
-                found = derive_problem_state(
+                derived = derive_problem_state(
                     alarm, causes.get(cause_id), notices_of[alarm.id] + notices_of[cause_id], targets=targets
                 )
-                if found is not None:
-                    ids_by_state[found.state].append(alarm.id)
+                if derived is not None:
+                    ids_by_state[derived.state].append(alarm.id)
     return ids_by_state

@@ -92,21 +92,21 @@ def listing(db: Store, query: ProblemQuery) -> Page:
     }
     unhandled = alarms.scoped_filter(db, structs.replace(query, show="open", unhandled=True, fold=False))
     with store_errors("counting alarms"):
-        [found] = db[alarms.COLLECTION].aggregate([{"$match": unhandled}, {"$group": by_cause}, {"$facet": parts}])
-        rows = found["page"][: paging.limit]
+        [facets] = db[alarms.COLLECTION].aggregate([{"$match": unhandled}, {"$group": by_cause}, {"$facet": parts}])
+        rows = facets["page"][: paging.limit]
         wanted = restrict_to_scope(_LIST, {"_id": {"$in": [row["_id"] for row in rows]}}, paging.within)
         fields = ["component", "resource", "business_service", "output", "team", *alarms.HANDLED_BY]
         causes = {document["_id"]: document for document in db[alarms.COLLECTION].find(wanted, fields)}
 
     counts = dict.fromkeys(STATES[1:], 0) | {
-        STATES[WEIGHTS.index(row["_id"])]: row["causes"] for row in found["totals"]
+        STATES[WEIGHTS.index(row["_id"])]: row["causes"] for row in facets["totals"]
     }
     total, end = sum(counts.values()), paging.skip + paging.limit
     return Page(
         total,
         [structs.asdict(_problem(row, causes.get(row["_id"]))) for row in rows],
         next=end if rows and end < total else None,
-        counts=counts | {"alarms": sum(row["alarms"] for row in found["totals"])},
+        counts=counts | {"alarms": sum(row["alarms"] for row in facets["totals"])},
     )
 
 

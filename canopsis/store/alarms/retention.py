@@ -43,16 +43,18 @@ def resolved_before(moment: float) -> Document:
 def find_expired(db: Store, before: float, *, after: pages.Place | None, limit: int) -> ExpiredAlarms:
     """Return a page of the alarms that were resolved before a time, oldest first. Raises StoreError."""
     rows, fields = db[alarms.COLLECTION], ["entity_id", "created", "resolved", "cause.alarm_id"]
-    found: list[Document] = []
+    expired: list[Document] = []
     with store_errors("reading expired alarms"):
         for wanted in pages.after_cursor(resolved_before(before), _ORDER, after):
-            found += rows.find(wanted, fields, sort=_ORDER, limit=limit - len(found)) if len(found) < limit else ()
-        cause_ids = list({_cause_id(each) for each in found})
+            expired += (
+                rows.find(wanted, fields, sort=_ORDER, limit=limit - len(expired)) if len(expired) < limit else ()
+            )
+        cause_ids = list({_cause_id(each) for each in expired})
         causes = rows.find({"_id": {"$in": cause_ids}}, ["open", "cause.alarm_id"])
         # An incident's figures count the alarms grouped under it, so these stay until its own figures are final.
         needed_by = {cause["_id"] for cause in causes if cause["open"] or not _cause_id(cause)}
-    last = [found[-1]["resolved"], found[-1]["_id"]] if len(found) == limit else None
-    return ExpiredAlarms([each for each in found if _cause_id(each) not in needed_by], last)
+    last = [expired[-1]["resolved"], expired[-1]["_id"]] if len(expired) == limit else None
+    return ExpiredAlarms([each for each in expired if _cause_id(each) not in needed_by], last)
 
 
 def _cause_id(alarm: Document) -> str:
@@ -66,14 +68,14 @@ def orphaned_steps(db: Store, before: float, *, after: str, limit: int) -> tuple
     """
     wanted = {"_id": {"$gt": after, "$lt": derived_id(before, bytes(10))}}
     with store_errors("reading steps of alarms"):
-        found = list(
+        documents = list(
             db[alarm_steps.COLLECTION].find(wanted, ["alarm_id", "segments.alarm_id"], sort=[("_id", 1)], limit=limit)
         )
-        owners = {each["_id"]: [segment["alarm_id"] for segment in each.get("segments", [each])] for each in found}
+        owners = {each["_id"]: [segment["alarm_id"] for segment in each.get("segments", [each])] for each in documents}
         every_owner = list({alarm_id for owner in owners.values() for alarm_id in owner})
         stored = set(db[alarms.COLLECTION].distinct("_id", {"_id": {"$in": every_owner}}))
     writes = [write for name, each in owners.items() if (write := _erasure(name, each, stored))]
-    return writes, found[-1]["_id"] if len(found) == limit else None
+    return writes, documents[-1]["_id"] if len(documents) == limit else None
 
 
 def _erasure(document_id: str, owners: list[str], stored: Collection[str]) -> Operation | None:

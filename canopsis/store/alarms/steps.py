@@ -43,10 +43,10 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
 
     It runs in the same transaction as the changes to their alarms.
     """
-    found = [msgspec.to_builtins(segment) for segment in segments]
-    for each in found:
+    encoded = [msgspec.to_builtins(segment) for segment in segments]
+    for each in encoded:
         del each["_id"]
-    return Insert({"_id": document, "segments": found}, guarded=True)
+    return Insert({"_id": document, "segments": encoded}, guarded=True)
 
 
 def erase(db: Store, alarm_ids: Sequence[str]) -> None:
@@ -66,8 +66,8 @@ def get(db: Store, segment: str) -> Document | None:
     if not (place or "0").isdecimal():
         return None
     with store_errors("reading steps of an alarm"):
-        found = db[COLLECTION].find_one({"_id": document}, {"segments": {"$slice": [int(place or 0), 1]}})
-    own = [] if found is None else found.get("segments", [found])
+        stored = db[COLLECTION].find_one({"_id": document}, {"segments": {"$slice": [int(place or 0), 1]}})
+    own = [] if stored is None else stored.get("segments", [stored])
     return {**own[0], "_id": segment} if own else None
 
 
@@ -92,15 +92,15 @@ def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[
     Reads backwards from the segment ``newest`` until it has at least ``most`` steps. Returns None if the alarm has no
     such segment. Raises StoreError.
     """
-    found: list[Document] = []
+    older_steps: list[Document] = []
     following = newest
-    while following and len(found) < most:
+    while following and len(older_steps) < most:
         segment = get(db, following)
         if segment is None or segment["alarm_id"] != alarm_id:
             return None
-        found = segment["steps"] + found
+        older_steps = segment["steps"] + older_steps
         following = segment["older"]
-    return found, following
+    return older_steps, following
 
 
 def steps_of_events(db: Store, searches: Mapping[str, Collection[str]]) -> dict[str, list[Step]]:
@@ -110,15 +110,15 @@ def steps_of_events(db: Store, searches: Mapping[str, Collection[str]]) -> dict[
     goes backwards, and stops at the first chunk without a match. The searches share their queries, because thousands of
     events can be redelivered after a crash. Raises StoreError.
     """
-    found: dict[str, list[Step]] = {}
+    by_alarm: dict[str, list[Step]] = {}
     while searches:
         unfinished = {}
         for name, segment in get_many(db, searches).items():
             event_ids, alarm_id = searches[name], segment["alarm_id"]
             steps = [step for step in msgspec.convert(segment["steps"], list[Step]) if step.e in event_ids]
             if steps:
-                found[alarm_id] = steps + found.get(alarm_id, [])
+                by_alarm[alarm_id] = steps + by_alarm.get(alarm_id, [])
             if steps and segment["older"]:
                 unfinished[segment["older"]] = event_ids
         searches = unfinished
-    return found
+    return by_alarm

@@ -46,8 +46,10 @@ def site_id(db: Store) -> str:
     """Return the unique id of this installation, and create it on the first backup. Raises StoreError."""
     with store_errors("naming the site"):
         first = {"$setOnInsert": {"id": uuid.uuid4().hex}}
-        found = db[META].find_one_and_update({"_id": "site"}, first, upsert=True, return_document=ReturnDocument.AFTER)
-    return str(found["id"]) if found else ""
+        document = db[META].find_one_and_update(
+            {"_id": "site"}, first, upsert=True, return_document=ReturnDocument.AFTER
+        )
+    return str(document["id"]) if document else ""
 
 
 def dump(db: Store, put: Callable[[Part], None]) -> tuple[datetime, Position]:

@@ -48,7 +48,7 @@ class RestoreTarget:
 def inspect_target(db: Store) -> RestoreTarget:
     """Inspect the database that a restore would overwrite. Raises StoreError."""
     with store_errors("looking at the database"):
-        meta = {found["_id"]: found for found in db[META].find()}
+        meta = {document["_id"]: document for document in db[META].find()}
         names = set(_names(db)) - {META, leases.COLLECTION, fences.COLLECTION}
         has_data = any(db[name].find_one({}, {"_id": 1}) for name in names)
     return RestoreTarget(meta.get("site", {}).get("id", ""), has_data, meta.get(RESTORE, {}).get("backup", ""))

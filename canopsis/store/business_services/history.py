@@ -110,22 +110,22 @@ def versions(db: Store, service_ids: Collection[str] | None) -> dict[str, list[V
     """Return the definitions of these business services (None: all), oldest first. Raises StoreError."""
     with store_errors(_READING):
         documents = list(db[VERSIONS].find(_of(service_ids), batch_size=_BATCH_SIZE))
-    found: dict[str, list[Version]] = {}
+    by_service: dict[str, list[Version]] = {}
     for document in sorted(documents, key=lambda document: (document["service"], document["start"])):
-        found.setdefault(document["service"], []).append(
+        by_service.setdefault(document["service"], []).append(
             msgspec.convert(document | {"since": document["start"]}, Version)
         )
-    return found
+    return by_service
 
 
 def corrections(db: Store, service_ids: Collection[str] | None, span: Period) -> dict[str, list[Correction]]:
     """Return the manual SLA corrections that overlap ``span``, by service, in creation order. Raises StoreError."""
     wanted = _of(service_ids) | {"start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
-    found: dict[str, list[Correction]] = {}
+    by_service: dict[str, list[Correction]] = {}
     with store_errors(_READING):
         for document in db[CORRECTIONS].find(wanted, sort=[("created", ASCENDING), ("_id", ASCENDING)]):
-            found.setdefault(document["service"], []).append(msgspec.convert(document, Correction))
-    return found
+            by_service.setdefault(document["service"], []).append(msgspec.convert(document, Correction))
+    return by_service
 
 
 def add_correction(db: Store, service_id: str, correction: Correction, new_id: str) -> None:
@@ -136,11 +136,11 @@ def add_correction(db: Store, service_id: str, correction: Correction, new_id: s
 def transitions_within(db: Store, service_ids: Collection[str], span: Period) -> dict[str, list[Transition]]:
     """Return the status changes of each business service within ``span``, oldest first. Raises StoreError."""
     wanted = _of(service_ids) | {"start": {"$gte": span.start, "$lt": span.stop}}
-    found: dict[str, list[Transition]] = {name: [] for name in service_ids}
+    by_service: dict[str, list[Transition]] = {name: [] for name in service_ids}
     with store_errors(_READING):
         for document in db[INTERVALS].find(wanted, _STATUS_FIELDS, batch_size=_BATCH_SIZE):
-            found[document["service"]].append(_transition(document))
-    return {name: sorted(transitions) for name, transitions in found.items()}
+            by_service[document["service"]].append(_transition(document))
+    return {name: sorted(transitions) for name, transitions in by_service.items()}
 
 
 def ending_in_gap(transitions: Sequence[Transition], gap_start: int | None) -> list[Transition]:
@@ -200,5 +200,5 @@ def state_at(db: Store, service_id: str, moment: float) -> State | None:
 def health_at_starts(db: Store, service_id: str, starts: Iterable[int]) -> dict[int, Health]:
     """Return a business service's health at each status change whose time is in ``starts``. Raises StoreError."""
     with store_errors(_READING):
-        found = db[INTERVALS].find({"_id": {"$in": [key(service_id, start) for start in starts]}})
-        return {document["start"]: msgspec.convert(document["health"], Health) for document in found}
+        cursor = db[INTERVALS].find({"_id": {"$in": [key(service_id, start) for start in starts]}})
+        return {document["start"]: msgspec.convert(document["health"], Health) for document in cursor}

@@ -60,8 +60,8 @@ class Candidate(NamedTuple):
 def page(db: Store, after: str, limit: int, attempt: Attempt = skip_nothing) -> list[Candidate]:
     """Return up to ``limit`` entities with an id greater than ``after``, in id order. Raises StoreError."""
     with store_errors("reading entities"):
-        found = list(db[entities.COLLECTION].find({"_id": {"$gt": after}}, _FIELDS, sort=[("_id", 1)], limit=limit))
-    return _candidates(db, found, attempt)
+        documents = list(db[entities.COLLECTION].find({"_id": {"$gt": after}}, _FIELDS, sort=[("_id", 1)], limit=limit))
+    return _candidates(db, documents, attempt)
 
 
 def build_search_filter(db: Store, patterns: Sequence[Mapping[str, Any]]) -> Condition:
@@ -86,17 +86,19 @@ def search_ids(db: Store, wanted: Condition, *, after: str, examine: int) -> tup
         last = collection.find_one({"_id": id_range}, ["_id"], sort=[("_id", 1)], skip=examine - 1)
         if last is not None:
             id_range["$lte"] = last["_id"]
-        found = collection.find({"_id": id_range} | wanted, ["_id"], batch_size=_BATCH_SIZE)
-        return [document["_id"] for document in found], None if last is None else last["_id"]
+        cursor = collection.find({"_id": id_range} | wanted, ["_id"], batch_size=_BATCH_SIZE)
+        return [document["_id"] for document in cursor], None if last is None else last["_id"]
 
 
 def by_ids(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothing) -> list[Candidate]:
     """Load entities as possible business service members. An unknown id gives an empty entry. Raises StoreError."""
     with store_errors("reading entities"):
-        found = list(db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE))
+        documents = list(
+            db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE)
+        )
     return [
-        *_candidates(db, found, attempt),
-        *map(Candidate, set(entity_ids) - {document["_id"] for document in found}),
+        *_candidates(db, documents, attempt),
+        *map(Candidate, set(entity_ids) - {document["_id"] for document in documents}),
     ]
 
 
@@ -191,8 +193,8 @@ def evaluate(
         for pattern in (member.pattern for service in given.values() for member in service.members if member.pattern):
             entity_ids.update(coverage.matching_entities(db, pattern, until))
         wanted = {"component": {"$in": list({names_in(entity_id)[1] for entity_id in entity_ids})}, "open": True}
-        found = db[alarms.COLLECTION].find(wanted, [*ALARM_FIELDS, "output"], batch_size=_BATCH_SIZE)
-        open_alarms = {document["entity_id"]: document for document in found}
+        cursor = db[alarms.COLLECTION].find(wanted, [*ALARM_FIELDS, "output"], batch_size=_BATCH_SIZE)
+        open_alarms = {document["entity_id"]: document for document in cursor}
     candidates, evidence = by_ids(db, entity_ids), Evidence(Journal())
     for candidate in candidates:
         evidence.add_member(candidate.entity_id, candidate.sources)
@@ -238,13 +240,15 @@ def failing_with(db: Store, host: str) -> dict[str, list[str]]:
 
     These are the host, the hosts whose parents would all fail, and the services that run on or depend on those hosts.
     """
-    found = db[entities.COLLECTION]
+    collection = db[entities.COLLECTION]
     with store_errors("reading entities"):
         hosts = level = {id_of(host)}
         while level:
-            behind = found.find({"type": "component", "parents": {"$in": list(level)}} | entities.PRESENT, ["parents"])
+            behind = collection.find(
+                {"type": "component", "parents": {"$in": list(level)}} | entities.PRESENT, ["parents"]
+            )
             level = {entity["_id"] for entity in behind if hosts.issuperset(entity["parents"])} - hosts
             hosts = hosts | level
         wanted = {"$or": [{"_id": {"$in": list(hosts)}}, {"type": "resource", "parents": {"$in": list(hosts)}}]}
-        failing = found.find(wanted | entities.PRESENT, [BUSINESS_SERVICES], batch_size=_BATCH_SIZE)
+        failing = collection.find(wanted | entities.PRESENT, [BUSINESS_SERVICES], batch_size=_BATCH_SIZE)
         return {document["_id"]: document.get(BUSINESS_SERVICES, []) for document in failing}

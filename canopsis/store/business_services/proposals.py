@@ -36,11 +36,11 @@ def insert(service_id: str, proposal: Proposal, now: float) -> Operation:
 def undecided(db: Store, service_ids: Collection[str], span: Period) -> dict[str, list[Proposal]]:
     """Return the open proposals that overlap ``span``, by business service, oldest first. Raises StoreError."""
     wanted = {"service": {"$in": list(service_ids)}, "start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
-    found: dict[str, list[Proposal]] = {}
+    by_service: dict[str, list[Proposal]] = {}
     with store_errors("reading proposed corrections"):
         for document in db[COLLECTION].find(wanted | {"decided": None}, sort=[("start", ASCENDING)]):
-            found.setdefault(document["service"], []).append(msgspec.convert(document, Proposal))
-    return found
+            by_service.setdefault(document["service"], []).append(msgspec.convert(document, Proposal))
+    return by_service
 
 
 def replacement(db: Store, service_id: str, span: Period, new: Sequence[Proposal], *, now: float) -> list[Operation]:

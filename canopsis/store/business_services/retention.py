@@ -70,5 +70,5 @@ def _keep_ends(db: Store, service_id: str, versions: Sequence[Version], span: Pe
 def _deletions_within(db: Store, collection: str, service_id: str, *, span: Period, limit: int) -> list[Operation]:
     wanted = {"service": service_id, "start": {"$gt": span.start, "$lt": span.stop}}
     with store_errors("reading the history of business services"):
-        found = db[collection].find(wanted, ["_id"], sort=[("start", ASCENDING)], limit=limit)
-        return [Delete(document["_id"]) for document in found]
+        cursor = db[collection].find(wanted, ["_id"], sort=[("start", ASCENDING)], limit=limit)
+        return [Delete(document["_id"]) for document in cursor]

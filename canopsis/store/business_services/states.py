@@ -73,14 +73,18 @@ class Progress(NamedTuple):
 
 def progress(db: Store) -> Progress | None:
     with store_errors("reading business services"):
-        found = db[PROGRESS].find_one({"_id": _PROGRESS_ID}, Progress._fields)
-    return None if found is None else Progress(**{name: found[name] for name in Progress._fields if name in found})
+        document = db[PROGRESS].find_one({"_id": _PROGRESS_ID}, Progress._fields)
+    return (
+        None
+        if document is None
+        else Progress(**{name: document[name] for name in Progress._fields if name in document})
+    )
 
 
 def pending_revisions(db: Store) -> dict[str, PendingRevision]:
     with store_errors("reading business services"):
-        found = db[PROGRESS].find_one({"_id": _PROGRESS_ID}) or {}
-    return msgspec.json.decode(found.get("revisions", b"{}"), type=dict[str, PendingRevision])
+        document = db[PROGRESS].find_one({"_id": _PROGRESS_ID}) or {}
+    return msgspec.json.decode(document.get("revisions", b"{}"), type=dict[str, PendingRevision])
 
 
 def final_until(db: Store, now: float) -> float:
@@ -130,17 +134,17 @@ def read_states(
     """Return the last stored state of each business service, by id. Raises StoreError."""
     wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
     with store_errors("reading business services"):
-        found = db[COLLECTION].find(wanted)
+        cursor = db[COLLECTION].find(wanted)
         return decode_each(
-            "state of business service", found, lambda document: msgspec.convert(document, State), attempt
+            "state of business service", cursor, lambda document: msgspec.convert(document, State), attempt
         )
 
 
 def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:
     """Return the state of each business service by id, or "no data" if the chain has stopped. Raises StoreError."""
-    found, done = read_states(db, service_ids), progress(db)
+    stored, done = read_states(db, service_ids), progress(db)
     gap_start = done and done.gap_start(now)
-    return found if gap_start is None else dict.fromkeys(found, State(gap_start, NOT_EVALUATED))
+    return stored if gap_start is None else dict.fromkeys(stored, State(gap_start, NOT_EVALUATED))
 
 
 def update(service_id: str, state: State) -> Operation:

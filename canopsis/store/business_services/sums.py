@@ -52,15 +52,15 @@ def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, 
 
     Manual SLA corrections are not applied. Raises StoreError.
     """
-    found = running_totals(db, {(name, edge) for name, span in spans for edge in span}, versions, now)
+    totals = running_totals(db, {(name, edge) for name, span in spans for edge in span}, versions, now)
     measured = []
     for name, span in spans:
-        at_start, deleted = found[name, span.start].totals, found[name, span.start].deleted_span
+        at_start, deleted = totals[name, span.start].totals, totals[name, span.start].deleted_span
         if deleted is not None and deleted.start < span.start < deleted.stop <= span.stop:
             # The totals of a deleted span cannot be divided, so a part of it has no data.
             [after] = running_totals(db, [(name, deleted.stop)], versions, now).values()
             at_start = after.totals - History(versions[name], ()).totals(Period(span.start, deleted.stop))
-        measured.append(found[name, span.stop].totals - at_start)
+        measured.append(totals[name, span.stop].totals - at_start)
     return measured
 
 
@@ -68,8 +68,8 @@ def last_deleted_span(db: Store, service_id: str) -> Period | None:
     """Return the latest time range in which a business service's history was deleted as expired. Raises StoreError."""
     wanted = {"service": service_id, "deleted_until": {"$exists": True}}
     with store_errors("reading the sums of business services"):
-        found = db[COLLECTION].find_one(wanted, sort=[("start", DESCENDING)])
-    return _decode(found).deleted_span if found else None
+        document = db[COLLECTION].find_one(wanted, sort=[("start", DESCENDING)])
+    return _decode(document).deleted_span if document else None
 
 
 def apply_corrections(
@@ -95,23 +95,23 @@ def running_totals(db: Store, moments: Iterable[Moment], versions: Versions, now
 
     Each is the last stored daily total plus the history since then. Raises StoreError.
     """
-    found = _last_stored(db, list(moments), versions)
+    last_totals = _last_stored(db, list(moments), versions)
     # Most business services share a zone, so one query reads the same hours for all of them.
     by_span: dict[Period, list[str]] = {}
-    for (name, moment), total in found.items():
+    for (name, moment), total in last_totals.items():
         if total.at < moment:
             by_span.setdefault(Period(total.at, moment), []).append(name)
     gap_start = history.gap_start(db, now) if by_span else None
     for span, names in by_span.items():
         for name, transitions in history.transitions_within(db, names, span).items():
-            before = found[name, span.stop]
+            before = last_totals[name, span.stop]
             known = [Transition(int(span.start) - 1, before.status), *transitions]
             past = History(versions[name], history.ending_in_gap(known, gap_start))
             totals = before.totals + past.totals(span)
-            found[name, span.stop] = before._replace(
+            last_totals[name, span.stop] = before._replace(
                 at=span.stop, totals=totals, status=past.transition_at(span.stop - 1).status
             )
-    return found
+    return last_totals
 
 
 def _last_stored(db: Store, moments: Sequence[Moment], versions: Versions) -> dict[Moment, RunningTotal]:
@@ -119,14 +119,16 @@ def _last_stored(db: Store, moments: Sequence[Moment], versions: Versions) -> di
     with store_errors("reading the sums of business services"):
         wanted = {"_id": {"$in": [history.key(name, midnight) for (name, _), midnight in midnights.items()]}}
         stored = {document["_id"]: document for document in db[COLLECTION].find(wanted, batch_size=len(moments) + 1)}
-        found: dict[Moment, RunningTotal] = {}
+        by_moment: dict[Moment, RunningTotal] = {}
         for (name, at), midnight in midnights.items():
             created, document = versions[name][0].since, stored.get(history.key(name, midnight))
             if document is None and created < midnight:
                 earlier = {"service": name, "start": {"$lte": at}}
                 document = db[COLLECTION].find_one(earlier, sort=[("start", DESCENDING)])
-            found[name, at] = _decode(document) if document else RunningTotal(created, Totals(), NOT_EVALUATED.status)
-    return found
+            by_moment[name, at] = (
+                _decode(document) if document else RunningTotal(created, Totals(), NOT_EVALUATED.status)
+            )
+    return by_moment
 
 
 def _decode(document: Document) -> RunningTotal:

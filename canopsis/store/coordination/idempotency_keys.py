@@ -39,15 +39,15 @@ def begin(db: Store, key: str, digest: str, now: datetime) -> StoredResponse | N
     """Register an idempotency key. Return the earlier request's record, or None to proceed. Raises StoreError."""
     new = {"digest": digest, "begun": now}
     with store_errors("writing idempotency keys"):
-        found = db[COLLECTION].find_one_and_update({"_id": key}, {"$setOnInsert": new}, upsert=True)
-        if found is None:
+        stored = db[COLLECTION].find_one_and_update({"_id": key}, {"$setOnInsert": new}, upsert=True)
+        if stored is None:
             return None
-        if "status" not in found and found["begun"] < now - ABANDONED_AFTER:
-            taken = db[COLLECTION].update_one({"_id": key, "begun": found["begun"]}, {"$set": new})
-            return None if taken.modified_count else StoredResponse(found["digest"])
-    if "status" not in found:
-        return StoredResponse(found["digest"])
-    return StoredResponse(found["digest"], found["status"], found["headers"], zlib.decompress(found["body"]))
+        if "status" not in stored and stored["begun"] < now - ABANDONED_AFTER:
+            taken = db[COLLECTION].update_one({"_id": key, "begun": stored["begun"]}, {"$set": new})
+            return None if taken.modified_count else StoredResponse(stored["digest"])
+    if "status" not in stored:
+        return StoredResponse(stored["digest"])
+    return StoredResponse(stored["digest"], stored["status"], stored["headers"], zlib.decompress(stored["body"]))
 
 
 def keep(db: Store, key: str, answer: StoredResponse) -> None:

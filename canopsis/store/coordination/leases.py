@@ -68,12 +68,14 @@ def withdraw(db: Store, process: str, host: str, number: int) -> None:
 
 def instances(db: Store, max_age: float, process: str | None = None) -> list[Document]:
     """Return the running instances that reported within ``max_age`` seconds, sorted by id. Raises StoreError."""
-    return [found for found in all_instances(db, process) if found["age"] <= max_age and not found.get("ended")]
+    return [
+        instance for instance in all_instances(db, process) if instance["age"] <= max_age and not instance.get("ended")
+    ]
 
 
 def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
     """Return the hosts that run an instance of an older release, whose schema version is below ``schema``."""
-    return sorted({found["host"] for found in instances(db, max_age) if found.get("schema", 0) < schema})
+    return sorted({instance["host"] for instance in instances(db, max_age) if instance.get("schema", 0) < schema})
 
 
 def is_behind(db: Store) -> bool:
@@ -123,13 +125,13 @@ def note_chain(db: Store, processes: Document) -> None:
 def chain(db: Store) -> Document:
     """Return the stored engine processes with their queues and partitions, or an empty dict. Raises StoreError."""
     with store_errors("reading the chain"):
-        found = db[COLLECTION].find_one({"_id": CHAIN})
-    return dict(found["processes"]) if found else {}
+        document = db[COLLECTION].find_one({"_id": CHAIN})
+    return dict(document["processes"]) if document else {}
 
 
 def forget_dead(db: Store, max_age: float) -> int:
     """Delete instances not seen for ``max_age`` seconds; return how many. Raises StoreError."""
-    dead = [found["_id"] for found in all_instances(db) if found["age"] > max_age]
+    dead = [instance["_id"] for instance in all_instances(db) if instance["age"] > max_age]
     with store_errors("forgetting instances"):
         return db[COLLECTION].delete_many({"_id": {"$in": dead}}).deleted_count if dead else 0
 

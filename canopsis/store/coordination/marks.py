@@ -21,8 +21,8 @@ def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
 def undrained_queues(db: Store, host: str) -> list[str]:
     """Return the queues that have not drained yet up to the marker message that ``host`` sent. Raises StoreError."""
     with store_errors("looking for a mark"):
-        found = db[COLLECTION].find_one({"_id": f"mark:{host}"})
-    return list(found["queues"]) if found else []
+        document = db[COLLECTION].find_one({"_id": f"mark:{host}"})
+    return list(document["queues"]) if document else []
 
 
 def drained_writes(marks: Iterable[tuple[str, str]]) -> Writes:

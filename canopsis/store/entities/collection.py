@@ -194,21 +194,21 @@ def pages(db: Store, condition: Condition, fields: Sequence[str], size: int) -> 
 def show(db: Store, entity_id: str) -> Document | None:
     """Return an entity in the format of ``Entity``, or None if it is unknown or deleted. Raises StoreError."""
     documents = by_ids(db, with_host_ids([entity_id]))
-    found = documents.get(entity_id)
-    return None if found is None or found.get("deleted") else _to_api(found, documents)
+    document = documents.get(entity_id)
+    return None if document is None or document.get("deleted") else _to_api(document, documents)
 
 
 def _to_api(document: Document, documents: Mapping[str, Document]) -> Document:
-    found = {"rev": 0} | {name: value for name, value in document.items() if name in _SHOWN and value is not None}
+    shown = {"rev": 0} | {name: value for name, value in document.items() if name in _SHOWN and value is not None}
     own = own_facts(document)
-    found |= {"enabled": own.enabled, INFOS: own.infos}
+    shown |= {"enabled": own.enabled, INFOS: own.infos}
     host = host_of(document["_id"])
-    return found if host is None else found | {"inherited": _inherited_only(own, facts_of(document["_id"], documents))}
+    return shown if host is None else shown | {"inherited": _inherited_only(own, facts_of(document["_id"], documents))}
 
 
 def _inherited_only(own: KnownEntity, combined: KnownEntity) -> Document:
     """Return the attributes, such as team and tags, that a service has only by inheriting them from its host."""
-    found = {
+    inherited = {
         "team": not own.team and combined.team,
         "owner": not own.owner and combined.owner,
         "tags": [tag for tag in combined.tags if tag not in own.tags],
@@ -216,7 +216,7 @@ def _inherited_only(own: KnownEntity, combined: KnownEntity) -> Document:
         INFOS: {name: value for name, value in combined.infos.items() if name not in own.infos},
     }
     disabled = {} if own.enabled == combined.enabled else {"enabled": False}
-    return disabled | {name: value for name, value in found.items() if value}
+    return disabled | {name: value for name, value in inherited.items() if value}
 
 
 def get(db: Store, entity_id: str) -> Document | None:
@@ -227,18 +227,20 @@ def get(db: Store, entity_id: str) -> Document | None:
 def by_ids(db: Store, entity_ids: Sequence[str], fields: Sequence[str] | None = None) -> dict[str, Document]:
     """Return the stored entities among ``entity_ids`` by id, with all their fields by default. Raises StoreError."""
     with store_errors("reading entities"):
-        return {found["_id"]: found for found in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}}, fields)}
+        return {
+            document["_id"]: document for document in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}}, fields)
+        }
 
 
 def silent_sources(db: Store) -> list[SilentSource]:
     """Return the enabled event sources that have stopped sending, longest silence first. Raises StoreError."""
     wanted = _SILENT | {"enabled": {"$ne": False}, "deleted": {"$in": [None, False]}}
     with store_errors("reading entities"):
-        found = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MAX_SILENT))
-    names = (names_in(document["_id"]) for document in found)
+        documents = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MAX_SILENT))
+    names = (names_in(document["_id"]) for document in documents)
     return [
         SilentSource(kind, name or "", document["silent_since"])
-        for document, (_, kind, name) in zip(found, names, strict=True)
+        for document, (_, kind, name) in zip(documents, names, strict=True)
     ]
 
 
@@ -255,8 +257,8 @@ def own_facts(document: Document | None) -> KnownEntity:
     parents = parent_host_names(document["_id"], given.get("parents", ()))
     given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
     given[BUSINESS_SERVICES] = tuple(map(intern, given.get(BUSINESS_SERVICES, ())))
-    found = KnownEntity(**given | {"needs": parents if host_of(document["_id"]) else ()})
-    return UNKNOWN if found == UNKNOWN else found
+    known = KnownEntity(**given | {"needs": parents if host_of(document["_id"]) else ()})
+    return UNKNOWN if known == UNKNOWN else known
 
 
 _unescape_cached = lru_cache(10_000)(unescape)
@@ -274,6 +276,6 @@ def with_host_ids(entity_ids: Iterable[str]) -> list[str]:
 
 def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:
     """Return the given entities by id, plus the host of each service, read from the database. Raises StoreError."""
-    found = {document["_id"]: document for document in documents}
-    missing = {host for host in map(host_of, found) if host is not None} - found.keys()
-    return found | (by_ids(db, sorted(missing)) if missing else {})
+    by_id = {document["_id"]: document for document in documents}
+    missing = {host for host in map(host_of, by_id) if host is not None} - by_id.keys()
+    return by_id | (by_ids(db, sorted(missing)) if missing else {})

@@ -136,16 +136,16 @@ def _fields(entity_id: str, record: Record | None) -> Document:
     Its attributes are then cleared, so that they do not come back if a new event restores the entity.
     """
     own = record or Record()
-    found = nest_infos(own.facts)
-    parents = [*filter(None, [host_of(entity_id)]), *map(id_of, found.get("parents", ()))]
+    fields = nest_infos(own.facts)
+    parents = [*filter(None, [host_of(entity_id)]), *map(id_of, fields.get("parents", ()))]
     optional = {
-        INFOS: {_escaped(name): value for name, value in found.get(INFOS, {}).items()},
+        INFOS: {_escaped(name): value for name, value in fields.get(INFOS, {}).items()},
         "pinned": sorted(own.pinned),
         "origins": sorted(own.imported),
         "imported": {escape(origin): sorted(names) for origin, names in own.imported.items()},
         "deleted": record is None,
     }
-    return found | {"parents": parents} | {name: value for name, value in optional.items() if value}
+    return fields | {"parents": parents} | {name: value for name, value in optional.items() if value}
 
 
 def _insert(entity_id: str, fields: Document, now: float) -> Write:

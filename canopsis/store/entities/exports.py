@@ -20,10 +20,10 @@ _PAGE = 500
 
 def info_names(db: Store, condition: Condition) -> list[str]:
     """Return the names of the infos (custom attributes) on the entities matching ``condition``. Raises StoreError."""
-    found: set[str] = set()
+    names: set[str] = set()
     for page in entities.pages(db, condition, (INFOS,), _PAGE):
-        found.update(*(entity.get(INFOS) or () for entity in page))
-    return sorted(map(unescape, found))
+        names.update(*(entity.get(INFOS) or () for entity in page))
+    return sorted(map(unescape, names))
 
 
 def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
@@ -32,7 +32,7 @@ def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
     Event sources (connectors) are omitted unless they have attributes, such as a team or tags.
     """
     for page in entities.pages(db, condition, EDITABLE_FIELDS, _PAGE):
-        yield [found for entity in page if (found := _export_entity(entity))]
+        yield [exported for entity in page if (exported := _export_entity(entity))]
 
 
 def _export_entity(document: Document) -> dict[str, Any] | None:

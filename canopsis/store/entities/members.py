@@ -67,15 +67,15 @@ def narrow_scope(db: Store, query: FactQuery) -> Paging:
 
 def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
     wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
-    found = [
+    values = [
         document[field] for document in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)
     ]
-    if len(found) > MAX_MEMBERS:
+    if len(values) > MAX_MEMBERS:
         allowed = f"a fact that at most {MAX_MEMBERS} entities have without inheriting it: choose a rarer one"
         problem = f"{{value}} is set directly on more than {MAX_MEMBERS} entities"
         advice = "Choose a rarer value"
         raise InputError(term.field, ", ".join(sorted(term.values)), allowed, problem=problem, advice=advice)
-    return found
+    return values
 
 
 def _services_of(meeting: Mapping[Term, list[str]]) -> Condition:
@@ -106,8 +106,8 @@ def _own_match(term: Term) -> Condition:
     values = sorted(term.values)
     if _info(term):
         return condition_of(search.of_infos(((_info(term), value) for value in values), escape)[0])
-    found = condition_of(search.any_of(term.field, map(id_of, values) if term.field == "parents" else values))
-    return {"$and": [found, {term.field: {"$ne": ""}}]}
+    condition = condition_of(search.any_of(term.field, map(id_of, values) if term.field == "parents" else values))
+    return {"$and": [condition, {term.field: {"$ne": ""}}]}
 
 
 def _of_service(term: Term) -> Condition:

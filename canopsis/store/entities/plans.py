@@ -193,13 +193,13 @@ def _hosts(plan: Plan) -> dict[str, str]:
 
 def _needed_hosts(plan: Plan) -> dict[str, str]:
     """Return ``{host id: an entity that depends on it}`` for an import. Reject the deletion of any such host."""
-    found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
-    for host in sorted(plan.deleted & found.keys()):
-        place = plan.places[found[host]]
+    needed = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
+    for host in sorted(plan.deleted & needed.keys()):
+        place = plan.places[needed[host]]
         allowed = f"deleting a host that nothing else needs; see {place}"
         problem = f"{{value}} cannot be deleted, because {place} needs it"
         plan.refuse_at(host, InputError("entity", host, allowed, problem=problem, advice="Change one of the two"))
-    return found
+    return needed
 
 
 def _create_missing_hosts(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]:
@@ -243,8 +243,8 @@ def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
 
 
 def _services_of(db: Store, entity_ids: Iterable[str]) -> Iterator[Document]:
-    found = _find(db, "component", map(_name, filter(_is_host, entity_ids)), "component")
-    return (entity for entity in found if not _is_host(entity["_id"]))
+    services = _find(db, "component", map(_name, filter(_is_host, entity_ids)), "component")
+    return (entity for entity in services if not _is_host(entity["_id"]))
 
 
 def _parents_of(db: Store, entity_ids: Iterable[str]) -> dict[str, list[str]]:
@@ -257,8 +257,8 @@ def _find(db: Store, name: str, values: Iterable[str], shown: str) -> Iterator[D
     for start in range(0, len(wanted), _BATCH_SIZE):
         condition = {name: {"$in": wanted[start : start + _BATCH_SIZE]}} | entities.PRESENT
         with store_errors("reading entities"):
-            found = list(db[entities.COLLECTION].find(condition, [shown]))
-        yield from found
+            documents = list(db[entities.COLLECTION].find(condition, [shown]))
+        yield from documents
 
 
 def _is_host(entity_id: str) -> bool:

@@ -39,5 +39,5 @@ def put(db: Store, series: Series, number: int, data: bytes, now: float) -> None
 def get(db: Store, series: Series, number: int) -> bytes | None:
     """Return a stored upload part or import batch, or None. Raises StoreError."""
     with store_errors("reading an import"):
-        found = db[COLLECTION].find_one({"_id": series.key(number)})
-    return None if found is None else bytes(found["data"])
+        document = db[COLLECTION].find_one({"_id": series.key(number)})
+    return None if document is None else bytes(document["data"])

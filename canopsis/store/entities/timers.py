@@ -55,13 +55,13 @@ def progress(db: Store, now: float, *, renew: bool) -> SilenceJobProgress:
     change = [{"$set": {"since": {"$cond": [is_unbroken, {"$min": ["$since", now]}, now]}, "beat": "$$NOW"}}]
     with store_errors("reading the timers of entities"):
         if renew:
-            found = db[PROGRESS].find_one_and_update({"_id": _JOB_ID}, change, return_document=ReturnDocument.AFTER)
+            document = db[PROGRESS].find_one_and_update({"_id": _JOB_ID}, change, return_document=ReturnDocument.AFTER)
         else:
-            found = db[PROGRESS].find_one({"_id": _JOB_ID})
-        if found is None:
+            document = db[PROGRESS].find_one({"_id": _JOB_ID})
+        if document is None:
             first = {"$setOnInsert": {"since": now}, "$currentDate": {"beat": True}}
             db[PROGRESS].update_one({"_id": _JOB_ID}, first, upsert=True)
-    return msgspec.convert(found or {"since": now}, SilenceJobProgress)
+    return msgspec.convert(document or {"since": now}, SilenceJobProgress)
 
 
 def progress_update(fields: Document) -> Writes:

@@ -100,8 +100,8 @@ def _keys(refs: Iterable[EventRef]) -> set[int]:
 def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:
     with store_errors("reading events"):
         # Force this index and sort here: with a sort in the query, the planner would scan all segments.
-        found = db[COLLECTION].find({"ids": {"$in": list(keys)}}, {"_id": 1}, hint="by_id")
-        there = sorted(row["_id"] for row in found)
+        cursor = db[COLLECTION].find({"ids": {"$in": list(keys)}}, {"_id": 1}, hint="by_id")
+        there = sorted(row["_id"] for row in cursor)
         if there:
             yield from db[COLLECTION].find({"_id": {"$in": there}}, {"z": 1}, batch_size=50).sort("_id", ASCENDING)
 
@@ -110,8 +110,8 @@ def count(db: Store, since: int, until: int) -> int:
     """Count the events in the event log documents whose id is in [since, until). Raises StoreError."""
     condition: Document = {"_id": {"$gte": since, "$lt": until}}
     with store_errors("counting events"):
-        found = list(db[COLLECTION].aggregate([{"$match": condition}, {"$group": {"_id": None, "n": {"$sum": "$n"}}}]))
-    return int(found[0]["n"]) if found else 0
+        rows = list(db[COLLECTION].aggregate([{"$match": condition}, {"$group": {"_id": None, "n": {"$sum": "$n"}}}]))
+    return int(rows[0]["n"]) if rows else 0
 
 
 def remove_entities(db: Store, entity_ids: Collection[str], since: float) -> int:
@@ -155,8 +155,8 @@ def progress(db: Store, work: str) -> Progress:
     ``work`` is ``HOURLY`` (copying metrics to hourly documents) or ``MERGED`` (merging small log documents).
     """
     with store_errors("reading the event log"):
-        found = db[PROGRESS].find_one({"_id": work})
-    return Progress(found["segment"], found["part"]) if found else Progress()
+        document = db[PROGRESS].find_one({"_id": work})
+    return Progress(document["segment"], document["part"]) if document else Progress()
 
 
 def entity_values_after(db: Store, entity_id: str, since: float, until: float, done: int) -> Iterator[Document]:
@@ -194,9 +194,9 @@ def get(db: Store, event_id: str) -> Document | None:
         return _get(db, event_id, [segments.hour_of(inside)])
     left = hours(db)[::-1]
     while left := without_gap(db, left):
-        found = _get(db, event_id, left[:_HOURS_PER_QUERY])
-        if found is not None:
-            return found
+        event = _get(db, event_id, left[:_HOURS_PER_QUERY])
+        if event is not None:
+            return event
         left = left[_HOURS_PER_QUERY:]
     return None
 
@@ -381,8 +381,8 @@ def _find_if_few(db: Store, keys: Sequence[Document], *, limit: int, first_segme
     if len(combined) > _MAX_COMBINED_KEYS:
         return None
     condition = {"entities": {"$in": combined}, "_id": {"$gte": first_segment}}
-    found = {row["_id"] for row in db[COLLECTION].find(condition, {"_id": 1}, hint="by_entity", limit=limit + 1)}
-    return found if len(found) <= limit else None
+    segment_ids = {row["_id"] for row in db[COLLECTION].find(condition, {"_id": 1}, hint="by_entity", limit=limit + 1)}
+    return segment_ids if len(segment_ids) <= limit else None
 
 
 def _newest_with(db: Store, keys: Sequence[Document], depth: int) -> set[int]:

@@ -326,8 +326,8 @@ def _segment_bounds(db: Store, scan: _Scan) -> Document:
     elif after is not None:
         # A merged segment takes the id of its last part, so the first segment beyond the cursor may still contain it.
         beyond = {"_id": {"$gte": segments.position(after.time + _ID_PRECISION)}}
-        found = db[COLLECTION].find_one(beyond, ["_id"], sort=[("_id", 1)])
-        bounds |= {} if found is None else {"$lte": found["_id"]}
+        segment = db[COLLECTION].find_one(beyond, ["_id"], sort=[("_id", 1)])
+        bounds |= {} if segment is None else {"$lte": segment["_id"]}
     if since is not None:
         # Events with a future timestamp are rejected, so none is received before its own time.
         bounds["$gte"] = max(bounds.get("$gte", 0), segments.position(max(0.0, since - _MAX_CLOCK_SKEW)))
@@ -360,8 +360,8 @@ def _hour_ranges(db: Store, scan: _Scan) -> Iterator[range]:
         towards = (-inf if scan.newest_first else inf) if not after.event_id else after.time
         moment = nextafter(after.time, towards)
         low, high = (low, moment) if scan.newest_first else (moment, high)
-    found = event_log.hours(db, low, high)
-    left = found[::-1] if scan.newest_first else found
+    hours = event_log.hours(db, low, high)
+    left = hours[::-1] if scan.newest_first else hours
     while left := event_log.without_gap(db, left):
         yield left[:_HOURS_PER_QUERY]
         left = left[_HOURS_PER_QUERY:]

@@ -46,16 +46,16 @@ def is_readable(document: Document) -> bool:
 
 def read(documents: Sequence[Document]) -> tuple[list[tuple[float, Event]], list[tuple[Document, str]]]:
     """Decode legacy events. Return (arrival time, event) pairs, and the unreadable documents with their errors."""
-    found, unreadable = [], []
+    readable, unreadable = [], []
     for document in documents:
         fields = {name: value for name, value in document.items() if name not in _NOT_SENT}
         fields |= {"event_id": document["_id"], "extra": unescape_keys(document.get("extra", {}))}
         try:
             event: Event = msgspec.convert(fields, AnyEvent)
-            found.append((document["received"].timestamp(), event))
+            readable.append((document["received"].timestamp(), event))
         except (msgspec.ValidationError, LookupError, AttributeError) as error:
             unreadable.append((document, str(error)))
-    return found, unreadable
+    return readable, unreadable
 
 
 def inserts(read: Sequence[tuple[float, Event]]) -> Iterator[Insert]:

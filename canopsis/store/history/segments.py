@@ -238,11 +238,11 @@ def events(group: RawGroup, needle: bytes = b"") -> Iterator[Event]:
         return
     # msgspec's JSON contains no newlines, so one search over the joined events is enough.
     lines = b"\n".join([*group.events, b""])
-    found = lines.find(needle)
-    while found >= 0:
-        end = lines.index(b"\n", found)
-        yield _EVENT.decode(lines[lines.rfind(b"\n", 0, found) + 1 : end])
-        found = lines.find(needle, end)
+    offset = lines.find(needle)
+    while offset >= 0:
+        end = lines.index(b"\n", offset)
+        yield _EVENT.decode(lines[lines.rfind(b"\n", 0, offset) + 1 : end])
+        offset = lines.find(needle, end)
 
 
 def needle(name: str, value: str) -> bytes:
@@ -264,23 +264,23 @@ def values(segment: Mapping[str, Any], entity_id: str, metric: str) -> list[Valu
     """Return the points of one entity's metric in an event log document, in order of arrival."""
     if not segment["v"]:
         return []
-    found = _BY_ENTITY.decode(decompress(segment["v"])).get(entity_id)
-    return [] if found is None else _BY_METRIC.decode(found).get(metric, [])
+    packed = _BY_ENTITY.decode(decompress(segment["v"])).get(entity_id)
+    return [] if packed is None else _BY_METRIC.decode(packed).get(metric, [])
 
 
 def packed_values(segment: Mapping[str, Any]) -> dict[str, bytes]:
     """Return an event log document's encoded metric values, keyed by entity id. ``series_of`` decodes them."""
-    found = _BY_ENTITY.decode(decompress(segment["v"])) if segment["v"] else {}
-    return {entity: bytes(packed) for entity, packed in found.items()}
+    by_entity = _BY_ENTITY.decode(decompress(segment["v"])) if segment["v"] else {}
+    return {entity: bytes(packed) for entity, packed in by_entity.items()}
 
 
 def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
     """Decode and concatenate one entity's metric values from several event log documents, keyed by metric name."""
-    found: dict[str, list[Value]] = {}
+    series: dict[str, list[Value]] = {}
     for part in packed:
         for metric, points in _BY_METRIC.decode(part).items():
-            found.setdefault(metric, []).extend(points)
-    return found
+            series.setdefault(metric, []).extend(points)
+    return series
 
 
 def merge_documents(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:

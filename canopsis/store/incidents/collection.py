@@ -73,8 +73,10 @@ def get(db: Store, incident_id: str) -> Document | None:
 def find_open(db: Store, alarm_ids: Collection[str]) -> StoredIncident | None:
     """Return the oldest open incident that one of these alarms is linked to."""
     with store_errors("reading major incidents"):
-        found = db[COLLECTION].find_one({"open": True, "alarm_ids": {"$in": list(alarm_ids)}}, sort=[("declared", 1)])
-    return None if found is None else msgspec.convert(found, StoredIncident)
+        document = db[COLLECTION].find_one(
+            {"open": True, "alarm_ids": {"$in": list(alarm_ids)}}, sort=[("declared", 1)]
+        )
+    return None if document is None else msgspec.convert(document, StoredIncident)
 
 
 def find_due_ids(db: Store, now: float) -> list[str]:
@@ -134,9 +136,11 @@ def delete(db: Store, incident_id: str) -> None:
 def find_ids_about(db: Store, entity_ids: list[str]) -> list[str]:
     """Return the incidents that are about some of these entities, and that no alarm of another entity is linked to."""
     with store_errors("reading major incidents"):
-        found = msgspec.convert(list(db[COLLECTION].find({"entity_ids": {"$in": entity_ids}})), list[StoredIncident])
+        incidents = msgspec.convert(
+            list(db[COLLECTION].find({"entity_ids": {"$in": entity_ids}})), list[StoredIncident]
+        )
     return [
         incident.id
-        for incident in found
+        for incident in incidents
         if all(alarm.cause_id or alarm.entity_id in entity_ids for alarm in incident.alarms)
     ]

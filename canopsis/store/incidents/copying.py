@@ -153,10 +153,10 @@ class _CopyPass:
         of_alarms = (service for alarm in self._alarms.values() for service in alarm.business_services)
         entity_ids.update(map(business_service_entity, (*self._incident.business_services, *of_alarms)))
         since = self._incident.began - LOOKBACK
-        found = recent_changes.of_entities(
+        changes = recent_changes.of_entities(
             self._db, entity_ids, since=since, until=self._until, limit=MAX_ENTRIES_OF_KIND + 1
         )
-        self._entries += map(timeline.copy_change, found)
+        self._entries += map(timeline.copy_change, changes)
 
     def _copy_published_updates(self) -> None:
         for publication in self._incident.publications:

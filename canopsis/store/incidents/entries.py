@@ -30,15 +30,15 @@ def add(db: Store, incident_id: str, entry: IncidentEntry) -> None:
 def read(db: Store, incident_id: str) -> list[IncidentEntry]:
     """Return a timeline, oldest entry first. Raises StoreError."""
     with store_errors(_READING):
-        found = [document["entry"] for document in db[COLLECTION].find({"incident": incident_id})]
-    return sorted(msgspec.convert(found, list[IncidentEntry]), key=lambda entry: entry.t)
+        entries = [document["entry"] for document in db[COLLECTION].find({"incident": incident_id})]
+    return sorted(msgspec.convert(entries, list[IncidentEntry]), key=lambda entry: entry.t)
 
 
 def read_copied_kinds(db: Store, incident_id: str) -> dict[str, str]:
     """Return the kind of each copied entry, by its id. Raises StoreError."""
     with store_errors(_READING):
-        found = db[COLLECTION].find({"incident": incident_id, "is_copy": True}, ["entry._id", "entry.kind"])
-        return {document["entry"]["_id"]: document["entry"]["kind"] for document in found}
+        cursor = db[COLLECTION].find({"incident": incident_id, "is_copy": True}, ["entry._id", "entry.kind"])
+        return {document["entry"]["_id"]: document["entry"]["kind"] for document in cursor}
 
 
 def count_notes(db: Store, incident_id: str) -> int:

@@ -73,32 +73,32 @@ def find_covered(
 
     ``host_checks`` match the alarms of services, such as a ping, whose failure means that their host is down.
     """
-    found, states = Coverage(), {}
+    coverage, states = Coverage(), {}
     of_alerts: dict[str, Document] = {}
     until = monotonic() + seconds
     with store_errors("reading what a window covers"):
         try:
             for alarm, alert in _alarms(db, pattern, until):
                 if scope is None or scope.holds(alarm.entity_id):
-                    found.entities.add(alarm.entity_id)
+                    coverage.entities.add(alarm.entity_id)
                     states[alarm.id] = (alert or alarm).state, alarm.entity_id
                     if alert is not None:
                         of_alerts[alarm.id] = {"state": alert.state, "output": alert.output}
-            found.entities.update(
+            coverage.entities.update(
                 entity for entity in matching_entities(db, pattern, until) if scope is None or scope.holds(entity)
             )
-            hosts = _find_checked_hosts(db, found.entities, host_checks, until)
+            hosts = _find_checked_hosts(db, coverage.entities, host_checks, until)
             for each in chain(_find_grouped_entities(db, list(states), until), _find_dependents(db, hosts, until)):
-                if each not in found.entities and (scope is None or scope.holds(each)):
-                    found.behind.add(each)
+                if each not in coverage.entities and (scope is None or scope.holds(each)):
+                    coverage.behind.add(each)
         except TimeoutError:
-            found.exact = False
-        found.states.update(state for state, _ in states.values())
+            coverage.exact = False
+        coverage.states.update(state for state, _ in states.values())
         first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda each: _severity_key(*states[each]))
         stored = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
         shown = (document | of_alerts.get(document["_id"], {}) for document in stored)
-        found.worst = sorted(shown, key=lambda alarm: first.index(alarm["_id"]))
-    return found
+        coverage.worst = sorted(shown, key=lambda alarm: first.index(alarm["_id"]))
+    return coverage
 
 
 def _find_checked_hosts(db: Store, entity_ids: set[str], host_checks: Sequence[Matcher], until: float) -> set[str]:
@@ -148,8 +148,8 @@ def _severity_key(state: int, entity_id: str) -> tuple[int, str]:
 def unknown_ids(db: Store, entity_ids: Sequence[str]) -> list[str]:
     """Return the ids in ``entity_ids`` that belong to no stored entity, in order. Raises StoreError."""
     with store_errors("reading entities"):
-        found = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
-        there = {document["_id"] for document in found}
+        cursor = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
+        there = {document["_id"] for document in cursor}
     return [entity_id for entity_id in dict.fromkeys(entity_ids) if entity_id not in there]
 
 
@@ -209,9 +209,9 @@ def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[C
         if (name in ("team", "owner") or _info_in(name)) and (
             own := build_prefilter(pattern, {name: _fields_to_read(name)[0]}.get)
         ):
-            found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
+            batches = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
             yield {
-                "$or": [own, {"component": {"$in": [document["component"] for batch in found for document in batch]}}]
+                "$or": [own, {"component": {"$in": [document["component"] for batch in batches for document in batch]}}]
             }
 
 

@@ -39,7 +39,7 @@ def of_entity(
     """
     since = max(since, min(retention.read(db, retention.ALARMS).deleted_until, until))
     deadline = monotonic() + seconds
-    found: list[AlarmHistory] = []
+    histories: list[AlarmHistory] = []
     wanted = {"entity_id": entity_id, "created": {"$lt": until}}
     with store_errors("reading alarms"), db[alarms.COLLECTION].find(wanted, _FIELDS) as cursor:
         for alarm in cursor.sort("created", DESCENDING):
@@ -48,9 +48,9 @@ def of_entity(
                 break
             steps = _steps(db, alarm, since, deadline)
             if steps is None:
-                return found[::-1], until if resolved is None else min(resolved, until)
-            found.append(AlarmHistory(alarm["created"], resolved, steps))
-    return found[::-1], since
+                return histories[::-1], until if resolved is None else min(resolved, until)
+            histories.append(AlarmHistory(alarm["created"], resolved, steps))
+    return histories[::-1], since
 
 
 def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[Step] | None:

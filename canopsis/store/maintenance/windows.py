@@ -133,7 +133,7 @@ def covering_versions(db: Store, entity_id: str, business_services: Sequence[str
 def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Document) -> list[WindowVersion]:
     shown = ["created", "since", "ends", *(f"rule.{name}" for name in (*TIME_FIELDS, "excuses_downtime", *fields))]
     with store_errors("reading maintenance windows"):
-        found = [
+        documents = [
             x for name in (rules.COLLECTION, rules.PAST) for x in db[name].find(_USABLE_WINDOWS | condition, shown)
         ]
     return [
@@ -141,7 +141,7 @@ def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Doc
             document["rule"] | extra,
             Period((document.get("since") or document["created"]).timestamp(), document["ends"]),
         )
-        for document in found
+        for document in documents
     ]
 
 
@@ -151,8 +151,8 @@ def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow
     sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
     with store_errors("reading maintenance windows"):
         weigh(sum(row["size"] for row in db[rules.COLLECTION].aggregate(sizes)))
-        found = sorted(db[rules.COLLECTION].find(wanted), key=lambda document: document["id"])
-    return [document["rule"] | {"rev": document["rev"], "updated": document["updated"]} for document in found]
+        documents = sorted(db[rules.COLLECTION].find(wanted), key=lambda document: document["id"])
+    return [document["rule"] | {"rev": document["rev"], "updated": document["updated"]} for document in documents]
 
 
 def current_ids(db: Store, now: float, expression: str) -> list[str]:
@@ -167,8 +167,8 @@ def _overlap_filter(since: float, until: float) -> Condition:
 
 def _read(db: Store, condition: Condition, fields: Sequence[str]) -> list[Document]:
     with store_errors("reading maintenance windows"):
-        found = db[rules.COLLECTION].find(_USABLE_WINDOWS | condition, [f"rule.{name}" for name in ("id", *fields)])
-        return [document["rule"] for document in found]
+        cursor = db[rules.COLLECTION].find(_USABLE_WINDOWS | condition, [f"rule.{name}" for name in ("id", *fields)])
+        return [document["rule"] for document in cursor]
 
 
 def _in_scope(scope: Scope | None) -> Condition:

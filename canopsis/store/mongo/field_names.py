@@ -19,12 +19,12 @@ _EMPTY = "%"
 
 def escape(key: str) -> str:
     """Escape a key for MongoDB, so that it has no dot, does not start with ``$``, and is not empty."""
-    return _TO_ESCAPE.sub(lambda found: _CODES[found[0]], key) if key else _EMPTY
+    return _TO_ESCAPE.sub(lambda match: _CODES[match[0]], key) if key else _EMPTY
 
 
 def unescape(key: str) -> str:
     """Restore the original form of a key that was escaped for MongoDB."""
-    return _ESCAPED.sub(lambda found: _SIGNS[found[1]], key) if key != _EMPTY else ""
+    return _ESCAPED.sub(lambda match: _SIGNS[match[1]], key) if key != _EMPTY else ""
 
 
 def escape_keys(value: Any) -> Any:  # noqa: ANN401 - JSON

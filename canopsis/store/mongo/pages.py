@@ -58,14 +58,14 @@ def after_cursor(condition: Condition, order: Order, place: Place | None) -> lis
     """
     if place is None:
         return [condition]
-    found: list[Condition] = []
+    conditions: list[Condition] = []
     for depth in reversed(range(len(order))):
         name, direction = order[depth]
         beyond = _beyond(place[depth], direction)
         if beyond is not None:
             equal: Document = {same: value for (same, _), value in zip(order[:depth], place, strict=False)}
-            found.append({"$and": [condition, equal | {name: beyond}]})
-    return found
+            conditions.append({"$and": [condition, equal | {name: beyond}]})
+    return conditions
 
 
 def _beyond(value: Value, direction: int) -> Condition | None:

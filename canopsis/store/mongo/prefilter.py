@@ -29,7 +29,7 @@ def _parts(name: str, wanted: Any, fields: Fields) -> Iterator[Condition]:  # no
         yield {"$or": choices} if all(choices) else {}
     elif name[0] != "$" and (path := fields(name)) is not None:
         operators = wanted if isinstance(wanted, dict) else {"$eq": wanted}
-        yield from ({path: found} for pair in operators.items() if (found := _condition(*pair)) is not None)
+        yield from ({path: condition} for pair in operators.items() if (condition := _condition(*pair)) is not None)
 
 
 def _condition(operator: str, operand: Any) -> Condition | None:  # noqa: ANN401 - JSON

@@ -193,10 +193,10 @@ def one(db: Store, collection: str, key: object, weigh: SizeCheck = allow_any_si
     ``weigh`` is called with the document's size in bytes first, and may raise an error to prevent a large read.
     """
     with store_errors(f"reading {collection}"):
-        found = db[collection].find_one({"_id": key}, {"size": {"$bsonSize": "$$ROOT"}})
-        if found is None:
+        document = db[collection].find_one({"_id": key}, {"size": {"$bsonSize": "$$ROOT"}})
+        if document is None:
             return None
-        weigh(found["size"])
+        weigh(document["size"])
         return db[collection].find_one({"_id": key})
 
 
@@ -233,8 +233,8 @@ def _read(db: Store, listing: Listing, keys: Sequence[object]) -> list[Document]
     if not keys:
         return []
     projection = dict.fromkeys(listing.without, False) or None
-    found = db[listing.collection].find({"_id": {"$in": list(keys)}}, projection=projection)
-    known = {_hashable(document["_id"]): document for document in found}
+    cursor = db[listing.collection].find({"_id": {"$in": list(keys)}}, projection=projection)
+    known = {_hashable(document["_id"]): document for document in cursor}
     return [known[key] for key in map(_hashable, keys) if key in known]
 
 
@@ -291,9 +291,9 @@ def window(since: object | None, until: object | None) -> Condition | None:
 
 def condition_of(pattern: Condition) -> Condition:
     """Translate a search pattern into a MongoDB filter: ``$like`` and ``$word`` become ``$regex``."""
-    found = {field: _translate(field, wanted) for field, wanted in pattern.items()}
-    dotted = [_of_dotted(field, found.pop(field)) for field in pattern if _is_dotted_info(field)]
-    return found | ({"$expr": {"$and": dotted}} if dotted else {})
+    condition = {field: _translate(field, wanted) for field, wanted in pattern.items()}
+    dotted = [_of_dotted(field, condition.pop(field)) for field in pattern if _is_dotted_info(field)]
+    return condition | ({"$expr": {"$and": dotted}} if dotted else {})
 
 
 def _is_dotted_info(field: str) -> bool:

@@ -22,5 +22,5 @@ def sizes(db: Store) -> Document:
 
 
 def _of_collection(db: Store, name: str) -> Document:
-    shards = [found["storageStats"] for found in db[name].aggregate([{"$collStats": {"storageStats": {}}}])]
+    shards = [row["storageStats"] for row in db[name].aggregate([{"$collStats": {"storageStats": {}}}])]
     return {each: sum(shard.get(each, 0) for shard in shards) for each in _OF_COLLECTION}

@@ -67,9 +67,9 @@ def split(writes: Writes) -> tuple[Writes, Writes]:
     guarded, others = no_writes(), no_writes()
     for collection, operations in writes.items():
         for wanted, part in ((True, guarded), (False, others)):
-            found = [operation for operation in operations if is_guarded(operation) is wanted]
-            if found:
-                part[collection] = found
+            guarded_operations = [operation for operation in operations if is_guarded(operation) is wanted]
+            if guarded_operations:
+                part[collection] = guarded_operations
     return guarded, others
 
 
@@ -116,10 +116,10 @@ def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: Clie
         ]
         try:
             if updates:
-                found = db[collection].bulk_write(updates, session=session).matched_count
-                if found != len(updates):
+                result = db[collection].bulk_write(updates, session=session).matched_count
+                if result != len(updates):
                     reason = (
-                        f"{len(updates) - found} of {len(updates)} documents to update are missing from {collection}"
+                        f"{len(updates) - result} of {len(updates)} documents to update are missing from {collection}"
                     )
                     raise WriteConflict(reason)
             if inserts:

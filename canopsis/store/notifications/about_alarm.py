@@ -38,14 +38,14 @@ def _first_and_last(db: Store, alarm_id: str, rule: str) -> list[Document]:
     # An index keeps equal keys in insertion order, so no extra index by time is needed. The range matches exactly one
     # rule; with an equality filter, the planner would always scan forwards.
     condition = {"alarm_id": alarm_id, "rule": {"$gte": rule, "$lt": f"{rule} "}}
-    found: dict[str, Document] = {}
+    by_id: dict[str, Document] = {}
     for way in (ASCENDING, DESCENDING):
         order = [("alarm_id", way), ("rule", way)]
         rows = db[COLLECTION].find(condition, _FIELDS, sort=order, hint="by_alarm")
-        found |= {row["_id"]: row for row in rows.limit(AT_EACH_END)}
-        if len(found) < AT_EACH_END:
+        by_id |= {row["_id"]: row for row in rows.limit(AT_EACH_END)}
+        if len(by_id) < AT_EACH_END:
             break
-    return [*found.values()]
+    return [*by_id.values()]
 
 
 def _delivery(row: Document, outcome: Document) -> Delivery:

@@ -59,10 +59,10 @@ def find_candidates(db: Store, lane: Lane, without: Collection[str]) -> list[Dig
     """Return a receiver's oldest pending notifications, except for the alarms in ``without``. Raises StoreError."""
     condition = lane.waiting | {"alarm_id": {"$nin": ["", *sorted(without)]}}
     with store_errors("reading notifications"):
-        found = db[COLLECTION].find(condition, ["rule", "alert"], sort=[("order", 1)], hint="in_order")
+        cursor = db[COLLECTION].find(condition, ["rule", "alert"], sort=[("order", 1)], hint="in_order")
         return [
             DigestCandidate(x["_id"], x["rule"], msgspec.json.decode(x["alert"]))
-            for x in found.limit(MAX_DIGEST_MESSAGES)
+            for x in cursor.limit(MAX_DIGEST_MESSAGES)
         ]
 
 
@@ -84,11 +84,13 @@ def find_pending(db: Store, lane: Lane) -> list[PendingDigest]:
     """
     condition, fields = lane.waiting | {"alarm_id": ""}, ["wake_at", "alarms", "attempts"]
     with store_errors("folding notifications"):
-        found = list(db[COLLECTION].find(condition, fields, sort=[("order", 1)], hint=lane.by_alarm))
-        for digest in found:
+        documents = list(db[COLLECTION].find(condition, fields, sort=[("order", 1)], hint=lane.by_alarm))
+        for digest in documents:
             if not digest["attempts"]:
                 _mark_included(db, digest["_id"])
-    return [PendingDigest(document["_id"], document["wake_at"], frozenset(document["alarms"])) for document in found]
+    return [
+        PendingDigest(document["_id"], document["wake_at"], frozenset(document["alarms"])) for document in documents
+    ]
 
 
 def record_withdrawals(db: Store, digest: ClaimedNotification) -> bool:
@@ -109,5 +111,5 @@ def _mark_included(db: Store, digest: str) -> None:
         change = {"$set": fields, "$unset": {"wake_at": True, "reason": True}}
         return UpdateOne({"_id": line["notification_id"], "state": "waiting"}, change)
 
-    if found := db[COLLECTION].find_one({"_id": digest, "lines": {"$ne": []}}, ["lines"]):
-        db[COLLECTION].bulk_write([folded(line) for line in found["lines"]], ordered=False)
+    if document := db[COLLECTION].find_one({"_id": digest, "lines": {"$ne": []}}, ["lines"]):
+        db[COLLECTION].bulk_write([folded(line) for line in document["lines"]], ordered=False)

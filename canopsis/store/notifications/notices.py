@@ -79,17 +79,17 @@ def find_paged_alarm_ids(db: Store, contact_id: str, limit: int) -> list[str]:
     """Return the ids of the open alarms for which a contact was paged. Raises StoreError."""
     was_paged = {"$elemMatch": {"contact": contact_id, "page": {"$ne": None}}}
     with store_errors("reading notices"):
-        found = db[COLLECTION].find({"phase": {"$in": _OPEN_PHASES}, "recipients": was_paged}, ["alarm_id"])
+        cursor = db[COLLECTION].find({"phase": {"$in": _OPEN_PHASES}, "recipients": was_paged}, ["alarm_id"])
         # In this order, the limit cuts off the phase "handled" first.
-        return sorted({document["alarm_id"] for document in found.sort("phase", DESCENDING).limit(limit)})
+        return sorted({document["alarm_id"] for document in cursor.sort("phase", DESCENDING).limit(limit)})
 
 
 def find_due(db: Store, now: float, limit: int) -> list[str]:
     """Return the alarm id of each notification timer that is due, the earliest first. Raises StoreError."""
     condition = {"wake_at": {"$gte": 0, "$lte": now}}
     with store_errors("reading notices"):
-        found = db[COLLECTION].find(condition, ["alarm_id"], sort=[("wake_at", ASCENDING)], limit=limit)
-        return [document["alarm_id"] for document in found]
+        cursor = db[COLLECTION].find(condition, ["alarm_id"], sort=[("wake_at", ASCENDING)], limit=limit)
+        return [document["alarm_id"] for document in cursor]
 
 
 def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
@@ -109,8 +109,8 @@ def followers_among(db: Store, notice_ids: Collection[str]) -> list[tuple[str, P
 def _find_followers(db: Store, condition: Document) -> list[tuple[str, Problem]]:
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
-        found = db[COLLECTION].find(condition, fields, batch_size=_BATCH_SIZE)
-        return [(document["under"], _problem_of(document)) for document in found if document.get("under")]
+        cursor = db[COLLECTION].find(condition, fields, batch_size=_BATCH_SIZE)
+        return [(document["under"], _problem_of(document)) for document in cursor if document.get("under")]
 
 
 def _problem_of(document: Document) -> Problem:

@@ -263,11 +263,11 @@ def build_withdrawal(notification_ids: Collection[str]) -> list[Operation]:
 
 def group_by_entity(db: Store, notification_ids: Collection[str]) -> dict[str, list[str]]:
     """Group these notification ids by entity id. Raises StoreError."""
-    found: dict[str, list[str]] = {}
+    by_entity: dict[str, list[str]] = {}
     with store_errors("reading notifications"):
         for row in db[COLLECTION].find({"_id": {"$in": sorted(notification_ids)}}, ["entity_id"]):
-            found.setdefault(row.get("entity_id", ""), []).append(row["_id"])
-    return found
+            by_entity.setdefault(row.get("entity_id", ""), []).append(row["_id"])
+    return by_entity
 
 
 def add(db: Store, notification: Insert) -> None:
@@ -287,12 +287,12 @@ def notified_pairs(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]
 def last_message_ids(db: Store, alarm_ids: Collection[str]) -> dict[tuple[str, str], dict[str, str]]:
     """Return the id of the newest notification to each receiver, by alarm and rule. Raises StoreError."""
     condition = {"alarm_id": {"$in": sorted(alarm_ids)}, "receiver": _NOT_EMPTY}
-    found: dict[tuple[str, str], dict[str, str]] = {}
+    message_ids: dict[tuple[str, str], dict[str, str]] = {}
     with store_errors("reading notifications"):
         rows = list(db[COLLECTION].find(condition, ["alarm_id", "rule", "receiver", "order"], hint="by_alarm"))
     for row in sorted(rows, key=lambda row: row["order"]):
-        found.setdefault((row["alarm_id"], row["rule"]), {})[row["receiver"]] = row["_id"]
-    return found
+        message_ids.setdefault((row["alarm_id"], row["rule"]), {})[row["receiver"]] = row["_id"]
+    return message_ids
 
 
 def due_lanes(db: Store, now: float) -> list[Lane]:
@@ -374,8 +374,8 @@ def claim_rows(db: Store, rows: Sequence[Document], until: float) -> list[Docume
 def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotification | None:
     """Claim a notification by id, even if it is not due. Return None if it is not pending. Raises StoreError."""
     with store_errors("taking a notification"):
-        found = db[COLLECTION].find_one({"_id": notification_id, "state": "waiting"})
-        return None if found is None else _claim(db, found, until)
+        document = db[COLLECTION].find_one({"_id": notification_id, "state": "waiting"})
+        return None if document is None else _claim(db, document, until)
 
 
 def _claim(db: Store, row: Document, until: float) -> ClaimedNotification | None:
@@ -456,5 +456,5 @@ def listing(db: Store, query: NotificationQuery) -> Page:
 def get(db: Store, notification_id: str) -> Document | None:
     """Return a notification with its alert, or None. Raises StoreError."""
     with store_errors("reading notifications"):
-        found = db[COLLECTION].find_one({"_id": notification_id}, dict.fromkeys(_HIDDEN, False))
-        return None if found is None else found | {"alert": msgspec.json.decode(found["alert"])}
+        document = db[COLLECTION].find_one({"_id": notification_id}, dict.fromkeys(_HIDDEN, False))
+        return None if document is None else document | {"alert": msgspec.json.decode(document["alert"])}

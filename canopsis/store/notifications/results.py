@@ -21,18 +21,18 @@ def find_unreported(db: Store, limit: int) -> dict[str, list[str]]:
 
     Each alarm of a digest counts towards ``limit``. Raises StoreError.
     """
-    found: dict[str, list[str]] = {}
+    unreported: dict[str, list[str]] = {}
     alarm_count = 0
     with (
         store_errors("reading notifications"),
         db[COLLECTION].find(UNREPORTED, ["alarm_id", "alarms"], limit=limit) as entries,
     ):
         for entry in entries:
-            found[entry["_id"]] = entry.get("alarms") or [entry["alarm_id"]]
-            alarm_count += len(found[entry["_id"]])
+            unreported[entry["_id"]] = entry.get("alarms") or [entry["alarm_id"]]
+            alarm_count += len(unreported[entry["_id"]])
             if alarm_count >= limit:
                 break
-    return found
+    return unreported
 
 
 def seen_update(notification_ids: Collection[str]) -> Update:

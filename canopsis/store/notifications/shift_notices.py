@@ -21,8 +21,8 @@ _ID_PREFIX = "shifts/"
 def read_records(db: Store) -> dict[str, Document]:
     """Return the records by their owner, such as ``rota ops`` or ``contact alice``. Raises StoreError."""
     with store_errors("reading the progress of shift notices"):
-        found = db[COLLECTION].find({"_id": {"$regex": f"^{_ID_PREFIX}"}})
-        return {document["_id"].removeprefix(_ID_PREFIX): document for document in found}
+        cursor = db[COLLECTION].find({"_id": {"$regex": f"^{_ID_PREFIX}"}})
+        return {document["_id"].removeprefix(_ID_PREFIX): document for document in cursor}
 
 
 def record_id(owner: str) -> str:

@@ -87,9 +87,9 @@ def _set(db: Store, mark: str, fields: Document) -> None:
 def pending_events(db: Store, attempt: Attempt = skip_nothing) -> list[TicketAnnouncement]:
     """Return the events that attach new tickets to their alarms, unless marked as published. Raises StoreError."""
     with store_errors("reading tickets"):
-        found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
+        cursor = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
         by_id = decode_each(
-            "ticket", found, lambda ticket: msgspec.convert(ticket["news"], TicketAnnouncement), attempt
+            "ticket", cursor, lambda ticket: msgspec.convert(ticket["news"], TicketAnnouncement), attempt
         )
     return list(by_id.values())
 

@@ -53,9 +53,9 @@ def count_checks(db: Store, span: Period, attempt: Attempt = skip_nothing) -> tu
         store_errors("counting events"),
         db[event_log.COLLECTION].find(
             {"_id": {"$gte": segments.position(span.start)}}, ["z", "n"], sort=[("_id", ASCENDING)], batch_size=50
-        ) as found,
+        ) as cursor,
     ):
-        for segment in found:
+        for segment in cursor:
             for group in attempt(f"events of segment {segment['_id']}", segments.head_groups, segment) or ():
                 checked = [event.entity_id for event in group.events if event.event_type == "check"]
                 batches[group.received, group.events[0].event_id] = checked
@@ -76,14 +76,14 @@ def entity_fields(
 ) -> dict[str, Document]:
     """Return each entity's current team, site and business services, in the form of alarm fields. Raises StoreError."""
     needed = ["deleted", "team", f"{INFOS}.{escape(site_info)}", BUSINESS_SERVICES]
-    ids, found = sorted(entity_ids), {}
+    ids, by_entity = sorted(entity_ids), {}
     for start in range(0, len(ids), _ENTITIES_PER_QUERY):
         part = ids[start : start + _ENTITIES_PER_QUERY]
         stored = entities.by_ids(db, entities.with_host_ids(part), needed)
         for entity_id in part:
             facts = attempt(f"entity {entity_id}", entities.facts_of, entity_id, stored) or UNKNOWN
-            found[entity_id] = {"team": facts.team, INFOS: facts.infos, BUSINESS_SERVICES: facts.business_services}
-    return found
+            by_entity[entity_id] = {"team": facts.team, INFOS: facts.infos, BUSINESS_SERVICES: facts.business_services}
+    return by_entity
 
 
 def pages(db: Store, span: Period, attempt: Attempt = skip_nothing) -> list[Page]:

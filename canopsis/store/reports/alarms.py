@@ -50,19 +50,19 @@ def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSet
     followers = defaultdict(list)
     with store_errors("summing alarms"):
         rows = db[alarms.COLLECTION]
-        found = list(rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE))
-        incidents = [each for each in found if alarm_sums.is_incident(each)]
+        documents = list(rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE))
+        incidents = [each for each in documents if alarm_sums.is_incident(each)]
         for part in _in_batches(incidents):
             wanted = {"cause.alarm_id": {"$in": [alarm["_id"] for alarm in part]}}
             for follower in rows.find(wanted, ["cause.alarm_id", *of_subjects], batch_size=_BATCH_SIZE):
                 followers[follower["cause"]["alarm_id"]].append(follower)
             _restore_needed_steps(db, part)
-        for part in _in_batches(found) if db[runs.COLLECTION].find_one({}, ["_id"]) else ():
+        for part in _in_batches(documents) if db[runs.COLLECTION].find_one({}, ["_id"]) else ():
             results = runs.automatic_results(db, [alarm["_id"] for alarm in part])
             for alarm in part:
                 alarm["automatic_run"] = results.get(alarm["_id"])
-    revision = _revision([each["rev"] for each in found if each["open"]])
-    return alarm_sums.sum_alarms(day, found, followers, settings.site_info), revision
+    revision = _revision([each["rev"] for each in documents if each["open"]])
+    return alarm_sums.sum_alarms(day, documents, followers, settings.site_info), revision
 
 
 def _in_batches(documents: Sequence[Document]) -> Iterator[Sequence[Document]]:
@@ -115,10 +115,10 @@ def all_days(db: Store, zone: ZoneInfo) -> list[str]:
     """Return the days on which any alarm opened. Raises StoreError."""
     days, since = [], 0
     with store_errors("reading alarms"):
-        while found := db[alarms.COLLECTION].find_one(
+        while first_alarm := db[alarms.COLLECTION].find_one(
             _ANY | {"created": {"$gte": since}}, ["created"], sort=[("created", ASCENDING)]
         ):
-            days.append(_day_of(found, zone))
+            days.append(_day_of(first_alarm, zone))
             since = midnight(date.fromisoformat(days[-1]) + DAY, zone)
     return days
 

@@ -69,9 +69,9 @@ def next_stale(db: Store, skipped: Collection[str] = ()) -> StalePeriod | None:
     Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
-        found = [StalePeriod(x["_id"], x["stale"]) for x in db[COLLECTION].find({"stale": {"$gt": ""}}, ["stale"])]
+        stale = [StalePeriod(x["_id"], x["stale"]) for x in db[COLLECTION].find({"stale": {"$gt": ""}}, ["stale"])]
     return max(
-        (period for period in found if period.name not in skipped),
+        (period for period in stale if period.name not in skipped),
         key=lambda period: (len(period.name), period.name),
         default=None,
     )
@@ -96,8 +96,10 @@ def counted_until(db: Store) -> float | None:
 def activity_of(db: Store, day: date) -> SumsBySubject:
     """Return a day's saved report totals for events, pages, on-call time and deleted alarms. Raises StoreError."""
     with store_errors("reading the periods of reports"):
-        found = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
-    return added_up(item for name in ("activity", "demo", "archive") for item in sums.decode(found.get(name)).items())
+        document = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
+    return added_up(
+        item for name in ("activity", "demo", "archive") for item in sums.decode(document.get(name)).items()
+    )
 
 
 def add_activity(db: Store, day: date, span: Period, more: Mapping[str, Sums], mark: str = "") -> Operation:
@@ -107,13 +109,13 @@ def add_activity(db: Store, day: date, span: Period, more: Mapping[str, Sums], m
     totals as out of date. Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
-        found = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
-    total = added_up([*sums.decode(found.get("activity")).items(), *more.items()])
-    fields: Document = {"activity": sums.encode(total), "since": found.get("since", span.start), "until": span.stop}
+        document = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
+    total = added_up([*sums.decode(document.get("activity")).items(), *more.items()])
+    fields: Document = {"activity": sums.encode(total), "since": document.get("since", span.start), "until": span.stop}
     change = {"$set": fields | ({"stale": mark} if mark else {})}
-    if "until" not in found:
+    if "until" not in document:
         return Upsert(day.isoformat(), change)
-    return Update({"_id": day.isoformat(), "until": found["until"]}, change)
+    return Update({"_id": day.isoformat(), "until": document["until"]}, change)
 
 
 def archive_alarms(db: Store, day: date, alarm_ids: Sequence[str], figures: Mapping[str, Sums]) -> Operation:
@@ -122,13 +124,13 @@ def archive_alarms(db: Store, day: date, alarm_ids: Sequence[str], figures: Mapp
     It has no effect if another instance has archived alarms of that day meanwhile. Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
-        found = db[COLLECTION].find_one({"_id": day.isoformat()}, ["archive", "archived"]) or {}
-    total = added_up([*sums.decode(found.get("archive")).items(), *figures.items()])
-    archived = found.get("archived", 0) + len(alarm_ids)
+        document = db[COLLECTION].find_one({"_id": day.isoformat()}, ["archive", "archived"]) or {}
+    total = added_up([*sums.decode(document.get("archive")).items(), *figures.items()])
+    archived = document.get("archived", 0) + len(alarm_ids)
     change = {"$set": {"archive": sums.encode(total), "archived": archived, "pending": alarm_ids, "deleting": True}}
-    if not found:
+    if not document:
         return Upsert(day.isoformat(), change)
-    return Update({"_id": day.isoformat(), "archived": found.get("archived"), "deleting": None}, change)
+    return Update({"_id": day.isoformat(), "archived": document.get("archived"), "deleting": None}, change)
 
 
 def pending_deletions(db: Store) -> dict[str, list[str]]:

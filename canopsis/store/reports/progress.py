@@ -59,8 +59,8 @@ def update(**fields: object) -> Operation:
 
 def schedule_states(db: Store) -> dict[str, ScheduleState]:
     with store_errors("reading the progress of reports"):
-        found = list(db[COLLECTION].find({"_id": {"$ne": SUMS}}))
-    return {document["_id"].removeprefix(_SCHEDULE): msgspec.convert(document, ScheduleState) for document in found}
+        documents = list(db[COLLECTION].find({"_id": {"$ne": SUMS}}))
+    return {document["_id"].removeprefix(_SCHEDULE): msgspec.convert(document, ScheduleState) for document in documents}
 
 
 def schedule_key(schedule_id: str) -> str:

@@ -109,10 +109,10 @@ def workloads(db: Store, request: ReportRequest) -> list[Workload]:
     subject, earlier = request.subject, request.period.previous()
 
     def with_on_call(period: CalendarPeriod) -> tuple[Sums, set[str]]:
-        found = Sums(people=sums.read(db, subject.key, period).people)
-        paged = set(found.people)
-        found.add(sums.read(db, ON_CALL, period))
-        return found, paged
+        summed = Sums(people=sums.read(db, subject.key, period).people)
+        paged = set(summed.people)
+        summed.add(sums.read(db, ON_CALL, period))
+        return summed, paged
 
     (current, listed), (previous, _) = with_on_call(request.period), with_on_call(earlier)
     if not subject.kind:

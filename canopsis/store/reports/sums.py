@@ -71,16 +71,16 @@ def of_parts(db: Store, period: str) -> SumsBySubject:
     """Add up the report totals of a month's days, or of a year's months. Raises StoreError."""
     parts = [f"{period}-{number:02}" for number in range(1, 32)]
     with store_errors("reading the sums of reports"):
-        found = db[COLLECTION].find({"period": {"$in": parts}})
-        return added_up(item for document in found for item in decode(document["z"]).items())
+        cursor = db[COLLECTION].find({"period": {"$in": parts}})
+        return added_up(item for document in cursor for item in decode(document["z"]).items())
 
 
 def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
     """Return the report totals of a subject, such as a team or a site, over any period. Raises StoreError."""
     ids = [f"{part} {subject}" for part in _largest_parts(period.first, period.stop)]
     with store_errors("reading the sums of reports"):
-        found = db[COLLECTION].find({"_id": {"$in": ids}})
-        return added_up(item for document in found for item in decode(document["z"]).items())[subject]
+        cursor = db[COLLECTION].find({"_id": {"$in": ids}})
+        return added_up(item for document in cursor for item in decode(document["z"]).items())[subject]
 
 
 def needs_days_before(period: CalendarPeriod, day: date) -> bool:
@@ -105,8 +105,10 @@ def _largest_parts(day: date, stop: date) -> Iterator[str]:
 def first_day(db: Store) -> date | None:
     """Return the earliest day that has report totals. Raises StoreError."""
     with store_errors("reading the sums of reports"):
-        found = db[COLLECTION].find_one({"period": {"$regex": "-.*-"}}, {"period": True}, sort=[("period", ASCENDING)])
-    return None if found is None else date.fromisoformat(found["period"])
+        document = db[COLLECTION].find_one(
+            {"period": {"$regex": "-.*-"}}, {"period": True}, sort=[("period", ASCENDING)]
+        )
+    return None if document is None else date.fromisoformat(document["period"])
 
 
 def subjects(db: Store) -> list[str]:

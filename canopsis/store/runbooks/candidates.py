@@ -22,5 +22,5 @@ def find_revisions(db: Store, patterns: Sequence[Document], since: float) -> dic
     if all(choices):
         wanted["$or"] = choices
     with store_errors("reading alarms"):
-        found = db[alarms.COLLECTION].find(wanted, ["rev"], sort=[("created", DESCENDING)])
-        return {document["_id"]: document["rev"] for document in found}
+        cursor = db[alarms.COLLECTION].find(wanted, ["rev"], sort=[("created", DESCENDING)])
+        return {document["_id"]: document["rev"] for document in cursor}

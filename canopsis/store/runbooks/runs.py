@@ -152,8 +152,8 @@ def automatic_results(db: Store, alarm_ids: Collection[str]) -> dict[str, Docume
 def _find(db: Store, condition: Document, attempt: Attempt = skip_nothing) -> list[Run]:
     with store_errors("reading runs"):
         documents = list(db[COLLECTION].find(condition))
-    found = decode_each("run", documents, lambda document: msgspec.convert(document, Run), attempt)
-    return sorted(found.values(), key=lambda run: (run.created, run.id))
+    runs = decode_each("run", documents, lambda document: msgspec.convert(document, Run), attempt)
+    return sorted(runs.values(), key=lambda run: (run.created, run.id))
 
 
 def _to_document(run: Run) -> Document:

@@ -43,14 +43,14 @@ def enqueue(db: Store, announcement: Announcement) -> None:
 def get(db: Store, announcement_id: str, now: float) -> Announcement | None:
     """Return an announcement, or None if it was withdrawn or is too old to send. Raises StoreError."""
     with store_errors("reading an announcement"):
-        found = db[COLLECTION].find_one({"_id": announcement_id, "created": {"$gt": now - MAX_AGE}})
-    return None if found is None else msgspec.convert(found, Announcement)
+        document = db[COLLECTION].find_one({"_id": announcement_id, "created": {"$gt": now - MAX_AGE}})
+    return None if document is None else msgspec.convert(document, Announcement)
 
 
 def read_work(db: Store, page_id: str) -> list[PlannedWork]:
     with store_errors("reading announced maintenance"):
-        found = db[WORK].find_one({"_id": page_id})
-    return msgspec.convert(found["work"], list[PlannedWork]) if found else []
+        document = db[WORK].find_one({"_id": page_id})
+    return msgspec.convert(document["work"], list[PlannedWork]) if document else []
 
 
 def save_work(db: Store, page_id: str, work: Sequence[PlannedWork]) -> None:

@@ -31,8 +31,8 @@ def get_page(db: Store, page_id: str) -> StatusPage | None:
 def updates(db: Store, page_id: str) -> list[IncidentUpdate]:
     """Return the latest incident updates of a status page, newest first. Raises StoreError."""
     with store_errors("reading incident updates"):
-        found = list(db[UPDATES].find({"page": page_id}, sort=_NEWEST_FIRST, limit=MAX_UPDATES))
-    return msgspec.convert(found, list[IncidentUpdate])
+        documents = list(db[UPDATES].find({"page": page_id}, sort=_NEWEST_FIRST, limit=MAX_UPDATES))
+    return msgspec.convert(documents, list[IncidentUpdate])
 
 
 def add_update(db: Store, update: IncidentUpdate) -> None:
@@ -44,8 +44,8 @@ def unannounced_updates(db: Store, page_id: str, since: float) -> list[IncidentU
     """Return the updates that have not been queued for subscribers yet, oldest first. Raises StoreError."""
     wanted = {"page": page_id, "created": {"$gt": since}, "announced": None}
     with store_errors("reading incident updates"):
-        found = list(db[UPDATES].find(wanted, sort=_NEWEST_FIRST))
-    return msgspec.convert(found[::-1], list[IncidentUpdate])
+        documents = list(db[UPDATES].find(wanted, sort=_NEWEST_FIRST))
+    return msgspec.convert(documents[::-1], list[IncidentUpdate])
 
 
 def mark_announced(db: Store, update_id: str) -> None:
@@ -58,16 +58,16 @@ def mark_announced(db: Store, update_id: str) -> None:
 def delete_update(db: Store, page_id: str, update_id: str) -> IncidentUpdate | None:
     """Delete an incident update and its queued mail. Return it, or None if it does not exist. Raises StoreError."""
     with store_errors("deleting an incident update"):
-        found = db[UPDATES].find_one_and_delete({"_id": update_id, "page": page_id})
+        deleted = db[UPDATES].find_one_and_delete({"_id": update_id, "page": page_id})
         db[announcements.COLLECTION].delete_one({"_id": update_id, "page": page_id})
-    return None if found is None else msgspec.convert(found, IncidentUpdate)
+    return None if deleted is None else msgspec.convert(deleted, IncidentUpdate)
 
 
 def link_key(db: Store, page_id: str) -> str:
     """Return the secret in the link of a page, or an empty string if it has no link. Raises StoreError."""
     with store_errors("reading a status page"):
-        found = db[LINKS].find_one({"_id": page_id})
-    return str(found["key"]) if found else ""
+        document = db[LINKS].find_one({"_id": page_id})
+    return str(document["key"]) if document else ""
 
 
 def set_link_key(db: Store, page_id: str, key: str) -> None:

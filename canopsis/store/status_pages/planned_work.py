@@ -32,8 +32,8 @@ _PLANNED_WORK: Document = {
 def windows_version(db: Store) -> int:
     """Return a number that changes whenever a maintenance window does. Raises StoreError."""
     with store_errors("reading maintenance windows"):
-        found = db[rules.VERSIONS].find_one({"_id": KIND.name})
-    return int(found["version"]) if found else 0
+        document = db[rules.VERSIONS].find_one({"_id": KIND.name})
+    return int(document["version"]) if document else 0
 
 
 def windows_naming(db: Store, service_ids: Sequence[str], now: float) -> list[Document]:
@@ -53,7 +53,7 @@ def windows_on_members(db: Store, service_ids: Sequence[str], now: float) -> lis
         "$or": [{f"rule.{name}": {"$exists": True}} for name in _TARGETS],
     }
     is_member: Document = {BUSINESS_SERVICES: {"$in": list(service_ids)}}
-    found, deadline = [], monotonic() + _PATTERN_SECONDS
+    covering, deadline = [], monotonic() + _PATTERN_SECONDS
     for window in _read(db, wanted, [*_TARGETS, BUSINESS_SERVICES], limit=_MAX_MEMBER_WINDOWS):
         hosts, entity_ids, pattern = window.pop("hosts", []), window.pop("entities", []), window.pop("pattern", {})
         with store_errors("reading what a window covers"):
@@ -64,12 +64,12 @@ def windows_on_members(db: Store, service_ids: Sequence[str], now: float) -> lis
             covered = {"$or": [{"component": {"$in": hosts}}, {"_id": {"$in": entity_ids}}]}
             affected = db[entities.COLLECTION].distinct(BUSINESS_SERVICES, is_member | covered | entities.PRESENT)
         if affected:
-            found.append(window | {BUSINESS_SERVICES: [*affected, *window.get(BUSINESS_SERVICES, ())]})
-    return found
+            covering.append(window | {BUSINESS_SERVICES: [*affected, *window.get(BUSINESS_SERVICES, ())]})
+    return covering
 
 
 def _read(db: Store, condition: Document, fields: Sequence[str], limit: int = 0) -> list[Document]:
     shown = ["updated", *(f"rule.{name}" for name in ("id", *TIME_FIELDS, *fields))]
     with store_errors("reading maintenance windows"):
-        found = db[rules.COLLECTION].find(_PLANNED_WORK | condition, shown, sort=[("ends", 1)], limit=limit)
-        return [document["rule"] | {"saved": document["updated"].timestamp()} for document in found]
+        cursor = db[rules.COLLECTION].find(_PLANNED_WORK | condition, shown, sort=[("ends", 1)], limit=limit)
+        return [document["rule"] | {"saved": document["updated"].timestamp()} for document in cursor]

@@ -61,8 +61,8 @@ class Cas(RedirectLogin):
 
     def ended(self, logout_message: str) -> str:
         """Return the ticket in a CAS single-logout message, or an empty string."""
-        found = _LOGOUT_TICKET.search(logout_message)
-        return found[1] if found else ""
+        match = _LOGOUT_TICKET.search(logout_message)
+        return match[1] if match else ""
 
     def server(self) -> Server:
         """Check that the CAS server responds, and return its status."""
@@ -91,11 +91,11 @@ class Cas(RedirectLogin):
 def _parse_xml(data: bytes) -> Element:
     """Parse the XML of a CAS response. Raises LoginServerError if it is invalid or contains a DTD or entities."""
     try:
-        found: Element = fromstring(data, forbid_dtd=True)
+        root: Element = fromstring(data, forbid_dtd=True)
     except (ParseError, DefusedXmlException, ValueError) as error:
         reason = f"the CAS server returned invalid XML: {error}; check its URL in webserver.conf"
         raise LoginServerError(reason) from error
-    return found
+    return root
 
 
 def login(parts: LoginContext) -> Cas:

@@ -35,10 +35,10 @@ class ProxyHeader:
         if not name or not is_one_of(request.remote_addr or "", self._trusted):
             return None
         user = self._users.get(f"{name}\n{_text(request, self._settings.groups)}")
-        found = identity_of_user(user, "header") if user else None
-        if found is None:
+        identity = identity_of_user(user, "header") if user else None
+        if identity is None:
             raise unauthorized("the proxy authenticated you, but your account here is disabled; ask an administrator")
-        return found
+        return identity
 
     def _account(self, cache_key: str) -> User:
         name, _, groups = cache_key.partition("\n")

@@ -66,14 +66,14 @@ class Ldap(PasswordChecker):
         if self._settings.user_dn:
             dn = self._settings.user_dn.replace(NAME_PLACEHOLDER, escape_rdn(name))
             with self._directory.bound(dn, password) as as_user:
-                found = as_user.find(dn, self._settings.filter, self._user_attributes, below=False) if as_user else []
-                return self._person_from_entry(as_user, found[0], name) if as_user and found else None
+                entries = as_user.find(dn, self._settings.filter, self._user_attributes, below=False) if as_user else []
+                return self._person_from_entry(as_user, entries[0], name) if as_user and entries else None
         with self._search_connection() as reader:
-            found = self._find_by_login_name(reader, name)
-            if len(found) != 1:
+            entries = self._find_by_login_name(reader, name)
+            if len(entries) != 1:
                 return None
-            with self._directory.bound(found[0].dn, password) as as_user:
-                return self._person_from_entry(reader, found[0], name) if as_user else None
+            with self._directory.bound(entries[0].dn, password) as as_user:
+                return self._person_from_entry(reader, entries[0], name) if as_user else None
 
     def _find_by_login_name(self, reader: LdapReader, typed: str) -> list[LdapEntry]:
         """Return the LDAP entries that match a typed login name, including Active Directory's name@domain form."""
@@ -81,11 +81,11 @@ class Ldap(PasswordChecker):
         name, _, domain = typed.rpartition("@")
         if not name:
             return self._search_users(reader, f"({attribute}={escaped_name})")
-        found = self._search_users(reader, f"(|({attribute}={escaped_name})(userPrincipalName={escaped_name}))")
-        if not found and domain.casefold() == ".".join(_domain(self._settings.base)).casefold():
+        entries = self._search_users(reader, f"(|({attribute}={escaped_name})(userPrincipalName={escaped_name}))")
+        if not entries and domain.casefold() == ".".join(_domain(self._settings.base)).casefold():
             # An account without an explicit userPrincipalName has the implicit one, name@domain.
             return self._search_users(reader, f"({attribute}={escape_filter_chars(name)})")
-        return found
+        return entries
 
     def _search_users(self, reader: LdapReader, condition: str) -> list[LdapEntry]:
         return reader.find(self._settings.base, f"(&{condition}{self._settings.filter})", self._user_attributes)

@@ -81,10 +81,10 @@ class LdapReader:
             raise LoginServerError(
                 f"{self._connection.server.host}: {result['description']} below {base}; check the LDAP server's log"
             )
-        found = [result for result in self._connection.response or () if result["type"] == "searchResEntry"]
+        entries = [result for result in self._connection.response or () if result["type"] == "searchResEntry"]
         return [
             LdapEntry(entry["dn"], {name.lower(): values for name, values in entry["raw_attributes"].items()})
-            for entry in found
+            for entry in entries
         ]
 
 
@@ -117,13 +117,13 @@ class Directory:
 
     def away(self) -> dict[str, str]:
         """Map the URL of each unreachable LDAP server to its error."""
-        found = {}
+        unreachable = {}
         for url in self._urls:
             try:
                 self._open(url, "", "").unbind()
             except LoginServerError as error:
-                found[url] = str(error)
-        return found
+                unreachable[url] = str(error)
+        return unreachable
 
     def _open_any(self, dn: str, password: str) -> ldap3.Connection:
         failures = []

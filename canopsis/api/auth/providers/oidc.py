@@ -145,8 +145,8 @@ def _groups(claims: Claims, path: str) -> frozenset[str]:
 
     With the claim ``email``, the address itself serves as the group, unless the issuer marks it as unverified.
     """
-    found = _verified_mail(claims) if path == "email" else _claim(claims, path)
-    return frozenset(string_values(found))
+    claim = _verified_mail(claims) if path == "email" else _claim(claims, path)
+    return frozenset(string_values(claim))
 
 
 def _groups_were_omitted(claims: Claims, path: str) -> bool:
@@ -159,10 +159,10 @@ def _claim(claims: Claims, path: str) -> object:
     """Return the value of a claim, or None. A dotted ``path`` may refer to a nested claim."""
     if path in claims:
         return claims[path]
-    found: Any = claims
+    value: Any = claims
     for name in path.split("."):
-        found = found.get(name) if isinstance(found, dict) else None
-    return found
+        value = value.get(name) if isinstance(value, dict) else None
+    return value
 
 
 def login(parts: LoginContext) -> OpenIdConnect:

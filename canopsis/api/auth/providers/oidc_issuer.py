@@ -70,11 +70,13 @@ class Issuer:
             return self._metadata
 
     def _fetch_metadata(self) -> Mapping[str, object]:
-        found = fetch(f"{self._settings.issuer}/.well-known/openid-configuration", self._settings).require_ok().json()
-        named = str(found.get("issuer", ""))
+        metadata = (
+            fetch(f"{self._settings.issuer}/.well-known/openid-configuration", self._settings).require_ok().json()
+        )
+        named = str(metadata.get("issuer", ""))
         if named.rstrip("/") != self._settings.issuer:
             raise LoginServerError(f"{self._settings.issuer} calls itself {named or '(no name)'}: set issuer to that")
-        return found
+        return metadata
 
     def read(self, token: str, nonce: str, access_token: str) -> Claims:
         """Validate an ID token, including its issuer, audience and nonce, and return its claims.
@@ -109,11 +111,11 @@ class Issuer:
         url = _address(metadata, "jwks_uri")
         published = fetch(url, self._settings).require_ok().json().get("keys") if url else None
         candidates = published if isinstance(published, list) else ()
-        found = [key for candidate in candidates if (key := _signing_key(candidate)) is not None]
-        if not found:
+        keys = [key for candidate in candidates if (key := _signing_key(candidate)) is not None]
+        if not keys:
             cure = "choose an RSA key (RS256) or an EC key (ES256) there to sign the tokens of this client"
             raise LoginServerError(f"{self._settings.issuer} publishes no supported signing key", cure)
-        return KeySet(found)
+        return KeySet(keys)
 
 
 def _address(metadata: Mapping[str, object], name: str) -> str:

@@ -25,4 +25,4 @@ _PHONE_NUMBER = re.compile(
 def mask_addresses(text: str) -> str:
     """Return ``text`` with ``a***@***`` for each mail address and ``***`` for each phone number."""
     text = _MAIL_ADDRESS.sub(rf"\g<initial>{MASK}@{MASK}", text)
-    return _PHONE_NUMBER.sub(lambda found: found[0] if _IP_ADDRESS.fullmatch(found[0]) else MASK, text)
+    return _PHONE_NUMBER.sub(lambda match: match[0] if _IP_ADDRESS.fullmatch(match[0]) else MASK, text)

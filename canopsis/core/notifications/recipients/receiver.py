@@ -71,11 +71,11 @@ def find_receiver(name: str, receivers: Mapping[str, Receiver], contacts: Mappin
     if "@" in name:
         return mailbox(name)
     receiver_id, contact_id = split_destination(name)
-    found, person = receivers.get(receiver_id), contacts.get(contact_id)
-    if found is None or person is None or not found.needs_phone or not person.phone:
-        return found
-    to = [person.phone] if found.notifier == "sms" else person.phone
-    return msgspec.structs.replace(found, settings=found.settings | {"to": to})
+    receiver, person = receivers.get(receiver_id), contacts.get(contact_id)
+    if receiver is None or person is None or not receiver.needs_phone or not person.phone:
+        return receiver
+    to = [person.phone] if receiver.notifier == "sms" else person.phone
+    return msgspec.structs.replace(receiver, settings=receiver.settings | {"to": to})
 
 
 KIND: ConfigKind[Receiver] = ConfigKind("receiver", Receiver, columns=("notifier", "per_minute"), secrets=("settings",))

@@ -50,11 +50,11 @@ def explain_mismatch(rule: Rule, *subjects: Subject) -> UnmatchedRule:
 
 def events_of(alarm: Alarm) -> list[EventTrail]:
     """Return the first and the most recent events that changed an alarm, without their logged processing decisions."""
-    found: dict[str, EventTrail] = {}
+    trails: dict[str, EventTrail] = {}
     for step in alarm.steps:
         if step.e:
-            found.setdefault(step.e, EventTrail(step.e, step.t, [], None)).steps.append(step.type)
-    events = [*found.values()]
+            trails.setdefault(step.e, EventTrail(step.e, step.t, [], None)).steps.append(step.type)
+    events = [*trails.values()]
     return [*events[:1], *events[1:][1 - MAX_EVENTS :]]
 
 
@@ -65,10 +65,10 @@ def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision
 
 def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[AppliedRule]:
     """Return the maintenance windows and the delay, flapping and silence rules that affect or affected an alarm."""
-    found: dict[tuple[str, str], AppliedRule] = {}
+    applied_rules: dict[tuple[str, str], AppliedRule] = {}
     for applied in (*_current_rules(alarm), *_past_and_matching_rules(alarm, rules, now)):
-        found.setdefault((applied.kind, applied.rule), applied)
-    return [*found.values()]
+        applied_rules.setdefault((applied.kind, applied.rule), applied)
+    return [*applied_rules.values()]
 
 
 def _current_rules(alarm: Alarm) -> Iterator[AppliedRule]:

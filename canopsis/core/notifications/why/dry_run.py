@@ -92,7 +92,7 @@ def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[
     alert = snapshot_alert(inputs.alarm)
     for rule in rules:
         chosen, subject = _choose_alert(rule, inputs.alarm, alert)
-        of_rule = [found for found in predicted if found.rule == rule.rule.id]
+        of_rule = [finding for finding in predicted if finding.rule == rule.rule.id]
         yield _DryRun(rule, inputs, alert=subject, predicted=of_rule, chosen=chosen).run()
 
 
@@ -185,10 +185,10 @@ class _DryRun:
         return RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=["ack", "ackremove"], stages=stages, plan=[])
 
     def _stage_result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
-        found = [
+        findings = [
             verdict_at(self.ready.rule.id, self.inputs.now, verdict) for verdict in verdicts if verdict is not None
         ]
-        return StageResult(stage, not found, found)
+        return StageResult(stage, not findings, findings)
 
     def _hold_stages(self) -> Iterator[StageResult]:
         alarm, alert, now = self.inputs.alarm, self.alert, self.inputs.now

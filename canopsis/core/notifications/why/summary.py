@@ -81,12 +81,12 @@ class NotificationSummary:
     def _explain_from_notice(self, notice: Notice) -> list[Finding]:
         log = log_of(notice)
         present = [finding for finding in self.foreseen if finding.rule == notice.rule and finding.t == self.now]
-        found = [*(entry for entry in log if entry.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
+        findings = [*(entry for entry in log if entry.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
         has_notified = notice.recipients or any(message.rule == notice.rule for message in self.messages)
         # If people were notified, the end of the problem needs no explanation.
         hidden = (*_SHOWN_AS_MESSAGES, "ok") if has_notified else _SHOWN_AS_MESSAGES
-        found = [finding for finding in found if finding.reason not in hidden]
-        return [*{(finding.reason, finding.detail, finding.through): finding for finding in found}.values()]
+        findings = [finding for finding in findings if finding.reason not in hidden]
+        return [*{(finding.reason, finding.detail, finding.through): finding for finding in findings}.values()]
 
     def _explain_from_events(self, rule: str) -> list[Finding]:
         """Return why a notification rule sent nothing, from the decisions that were logged with the alarm's events."""

@@ -37,17 +37,17 @@ def is_remote(address: str) -> bool:
 
 def open_remote_storage(address: str, credentials: Path | None) -> RemoteStorage:
     """Return the SFTP or S3 storage for a URL. Raises InputError, ConfigError and SiteError."""
-    found = _match(address)
+    match = _match(address)
     sections, url = _read_credentials(credentials), address.rstrip("/")
-    if found.re is _SFTP:
+    if match.re is _SFTP:
         given = SftpCredentials(**fields_of(SftpCredentials, sections["sftp"])) if sections else SftpCredentials()
-        return Sftp(url, found["login"], f"{found['path']}/", given)
+        return Sftp(url, match["login"], f"{match['path']}/", given)
     if "s3" not in sections:
         raise ConfigError(f"{url} needs a credentials file with a section [s3]: add --credentials-file FILE")
     from canopsis.ops.backup.remote.s3 import S3  # noqa: PLC0415 - a large library that few commands need
 
     return S3(
-        url, found["bucket"], found["path"].lstrip("/"), S3Credentials(**fields_of(S3Credentials, sections["s3"]))
+        url, match["bucket"], match["path"].lstrip("/"), S3Credentials(**fields_of(S3Credentials, sections["s3"]))
     )
 
 
@@ -62,8 +62,8 @@ def split_archive_url(address: str, credentials: Path | None) -> tuple[RemoteSto
 
 
 def _match(address: str) -> re.Match[str]:
-    if found := _SFTP.fullmatch(address) or _S3.fullmatch(address):
-        return found
+    if match := _SFTP.fullmatch(address) or _S3.fullmatch(address):
+        return match
     # Mask the user info and the query string, which may contain secrets.
     raise InputError("address", re.sub(r"(?s)\?.*", "?…", re.sub(r"(?s)://.*@", "://…@", address)), _ALLOWED)
 
