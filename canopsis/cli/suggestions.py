@@ -82,9 +82,8 @@ def _list(api: Api, args: argparse.Namespace) -> int:
         show_json(shown)
         return DONE
     for suggestion in shown:
-        print_line(
-            f"{suggestion['id']}\n  {suggestion['summary']}\n  {_REMEDIES[suggestion['kind']]} {_effect(suggestion['replay'])}"
-        )
+        remedy = f"{_REMEDIES[suggestion['kind']]} {_effect(suggestion['replay'])}"
+        print_line(f"{suggestion['id']}\n  {suggestion['summary']}\n  {remedy}")
     if not shown:
         print_line(f"no {'rejected ' if args.rejected else ''}suggestions from {result['alarms']} alarms")
     return DONE
