@@ -189,9 +189,11 @@ def test_broker_command_runs_in_a_directory_that_its_user_can_read(tmp_path):
     text = (ROOT / "packages/rabbitmq-server/environment").read_text()
     try:
         argv = ["runuser", "-u", "nobody", "--"] if os.geteuid() == 0 else []
-        parent.chmod(0o700 if argv else 0o000)
+        parent.chmod(0o700)
+        # An ordinary user stays who they are, so they lock themselves out once they are inside.
+        lock_out = "" if argv else f"chmod 0 {parent}"
         env["CANOPSIS_PREFIX"] = str(home)
-        argv += ["sh", "-c", f"{text}\npwd"]
+        argv += ["sh", "-c", f"{lock_out}\n{text}\npwd"]
         done = subprocess.run(argv, cwd=closed, env=env, capture_output=True, text=True, check=False)
     finally:
         parent.chmod(0o700)
