@@ -108,6 +108,7 @@ def test_a_dead_switch_gives_one_alarm_row_one_page_and_one_outage(browser, site
         expect(page.get_by_role("complementary", name="Details")).to_contain_text("Outages 1")
 
 
+@pytest.mark.full
 def test_a_user_with_a_scope_sees_only_the_alarms_within_it(browser, site):
     role = {"id": "dba", "rights": ["alarms:read"], "perimeter": ["db*"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201

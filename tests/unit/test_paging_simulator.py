@@ -42,6 +42,7 @@ def test_generated_days_keep_the_guarantee(summary):
     assert summary.violations == {}, "replay one with: python -m tests.paging_simulator --days 1 --seed SEED"
 
 
+@pytest.mark.full
 def test_days_that_once_broke_the_guarantee_keep_it():
     seeds = [646, 662, 1223, 1498, 2801, 3808, 4476, 5101, 5595, 6127, 6157, 7937, 8003]
     seeds += [10647, 14325, 18822, 18955, 20519, 21754, 34822, 35718, 36002]
@@ -63,6 +64,7 @@ REGRESSIONS = {
 
 
 @pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
+@pytest.mark.full
 def test_simulated_days_with_rare_coincidences_have_no_paging_violations(seed):
     assert run_days([seed]).violations == {}
 
@@ -73,6 +75,7 @@ def test_generated_days_contain_every_incident_and_operation(summary):
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations
 
 
+@pytest.mark.full
 def test_days_with_automatic_repairs_keep_the_guarantee():
     summary = run_days(range(repairs.FIRST_SEED, repairs.FIRST_SEED + 20))
     assert "Repair" in summary.operations
@@ -93,6 +96,7 @@ def test_the_oracle_imports_nothing_from_the_product():
     assert [name for name in modules if name.partition(".")[0] == "canopsis"] == []
 
 
+@pytest.mark.full
 def test_the_simulator_prints_a_timeline_when_run_for_a_single_day():
     result = run_python("-m", "tests.paging_simulator", "--days", "1", "--seed", "3")
     assert result.returncode == 0, result.stderr

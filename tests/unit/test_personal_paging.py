@@ -159,6 +159,7 @@ def test_the_oracle_finds_an_acknowledgement_that_did_not_expire():
     assert "silence" in {each.kind for each in check_day(expiring, simulate(day))}
 
 
+@pytest.mark.full
 def test_generated_days_keep_the_guarantee():
     summary = run_days(range(FIRST_SEED, FIRST_SEED + 40))
     assert summary.violations == {}

@@ -10,9 +10,6 @@ from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import counts as groups
 
-pytestmark = pytest.mark.quick
-
-
 MARK = {"author": "ann", "message": "", "t": 1.0}
 
 

@@ -55,6 +55,7 @@ def test_successful_proof_exits_with_0(fake, struck, capsys):
     assert fake.posts
 
 
+@pytest.mark.full
 def test_discrepancy_is_reported_and_exits_with_1(fake, capsys):
     fake.spoil = doubled
     assert prove.main([*SMALL, "--yes", "--json"]) == 1

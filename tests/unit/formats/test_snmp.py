@@ -272,6 +272,7 @@ def test_no_empty_table_is_printed_that_would_replace_the_stored_one(tmp_path, c
 
 
 @pytest.mark.parametrize(("read", "text"), [(lambda x: convert_mibs({"f": x}), SMI + MIB), (convert, SNMPTT)], ids="ab")
+@pytest.mark.full
 def test_damaged_files_cause_no_crash_and_take_bounded_time(read, text):
     random = Random(1)
     pieces = [*text.split(), *"{}()\"'\\$*.-\n\0² ", "9" * 5000]

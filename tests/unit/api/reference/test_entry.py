@@ -37,6 +37,7 @@ def write(prefix: Prefix, name: str, content: str):
     prefix.etc(name).write_text(content)
 
 
+@pytest.mark.full
 def test_application_starts_without_broker_and_database(prefix):
     client = webserver.make(prefix).test_client()
     assert client.get("/api/v1/healthz").status_code == 200
@@ -58,6 +59,7 @@ def test_application_uses_the_settings_in_webserver_conf(prefix):
     assert [type(provider) for provider in site.providers] == [AuthKeys]
 
 
+@pytest.mark.full
 def test_application_uses_the_outbound_proxy_of_the_host(prefix, request):
     request.addfinalizer(lambda: set_site_proxy(NO_PROXY))
     write(prefix, "proxy.conf", "[proxy]\nurl=http://127.0.0.1:3\n")
