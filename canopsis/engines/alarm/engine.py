@@ -116,7 +116,8 @@ class _CachedEntity:
     @property
     def needs_ok_search(self) -> bool:
         is_failing = self.unrecovered is not None or (self.alarm is not None and self.alarm.state != 0)
-        return not is_failing and not self.last_ok and self.has_logged_checks is None
+        # Since it was loaded as failing, this process has seen every OK. One in the log ended only a single alert.
+        return not (is_failing or self.was_failing) and not self.last_ok and self.has_logged_checks is None
 
     def current(self, now: float) -> Alarm | None:
         """Return the alarm with current ``last_event`` and ``events_count``.

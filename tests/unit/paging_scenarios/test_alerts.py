@@ -1598,3 +1598,70 @@ def test_an_alert_that_was_paged_as_a_warning_is_paged_when_it_is_critical_again
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
     )
+
+
+def test_another_alerts_recovery_does_not_rule_out_the_host_after_a_restart():
+    assert_guarantee_holds(
+        Report(at("07:54:22.1"), "sw2-h0", UNKNOWN),
+        Report(
+            at("07:59:03.6"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("07:59:03.6"),
+            expires=at("08:03:43.6"),
+        ),
+        WorkerRestart(at("08:03:11.75")),
+        Report(
+            at("08:03:14.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("08:00:54.6"),
+            expires=at("08:07:54.6"),
+        ),
+        Report(
+            at("08:04:33.6"),
+            "sw2-h0/app0",
+            OK,
+            key="alert1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("07:59:03.6"),
+        ),
+        Act(at("08:05:28.349"), "sw2-h0/app0", "resolve"),
+        Report(
+            at("08:05:34.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("08:00:54.6"),
+            expires=at("08:10:14.6"),
+        ),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops",),
+                states=(CRITICAL, UNKNOWN),
+                after=120,
+                escalate=(Step(300, ("rota:ops/2",)),),
+                ack_timeout=300,
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        per_minute=2,
+    )
