@@ -284,7 +284,7 @@ def write(path: Path, text: str) -> None:
     path.chmod(0o600)
 
 
-def create(scenario: str) -> None:
+def create(scenario: str, saved_images: dict[str, str] | None = None) -> None:
     """Make the hosts of ``scenario`` and what its inventory lacks: connections, common variables and secrets."""
     releases = releases_of(inventory_of(scenario))
     refuse_one_for_all(set(releases.values()))
@@ -295,7 +295,8 @@ def create(scenario: str) -> None:
         subnet = inventory_of(scenario)["canopsis"].get("vars", {}).get("test_subnet")
         run([engine, "network", "create", *(["--subnet", subnet] if subnet else []), f"{NETWORK}-{scenario}"])
     folder = scenario_folder(scenario) / "inventory"
-    ports = {host: start_host(engine, images[release], scenario, host) for host, release in releases.items()}
+    image_by_host = saved_images or {host: images[release] for host, release in releases.items()}
+    ports = {host: start_host(engine, image, scenario, host) for host, image in image_by_host.items()}
     for host, port in ports.items():
         variables = connection(port, bundles[releases[host]]) | {"test_pid": first_process(engine, scenario, host)}
         write(folder / "host_vars" / f"{host}.yml", yaml.safe_dump(variables))

@@ -11,6 +11,11 @@ VARIABLES = ("CANOPSIS_TEST_ENGINE", "CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDL
 
 def result_file(checkout: Path, scenario: str) -> Path:
     """Return the file that exists if the scenario has passed on the current content of the checkout."""
+    return checkout / "log/tests/molecule" / f"{scenario}-{digest_inputs(checkout, scenario)}"
+
+
+def digest_inputs(checkout: Path, scenario: str = "") -> str:
+    """Hash the files that all scenarios use, and those of one scenario."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     names = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=True).stdout.split("\0")
     scenarios = {path.parent.name for path in checkout.glob("molecule/*/molecule.yml")}
@@ -19,4 +24,4 @@ def result_file(checkout: Path, scenario: str) -> Path:
     for name in sorted(names):
         if (checkout / name).is_file() and (name.startswith("tests/support/") or not name.startswith(unused)):
             digest.update(name.encode() + b"\0" + (checkout / name).read_bytes())
-    return checkout / "log/tests/molecule" / f"{scenario}-{digest.hexdigest()[:12]}"
+    return digest.hexdigest()[:12]
