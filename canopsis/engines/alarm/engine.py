@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from math import inf
@@ -184,7 +184,9 @@ class AlarmEngine(Engine):
         rules = self._load_timing_rules(events, may_change, ctx)
         topics = self._topics.current(ctx) if may_change else []
         changing = [event for event in events if event.entity_id in may_change]
-        self._load_last_ok(changing, ctx)
+        self._load_last_ok((event for event in changing if isinstance(event, (Check, NoEvents)) and event.state), ctx)
+        # An alert's recovery can turn out to be a failure from a slow clock. Search before it is in the log itself.
+        self._load_last_ok((event for event in events if type(event) is Check and event.alert_starts), ctx)
         storm = self._storms.load(batch, changing, ctx)
         history = None
         if changing:
@@ -280,13 +282,12 @@ class AlarmEngine(Engine):
         followers = {cause_id: ctx.ask(alarms.open_followers, cause_id) for cause_id in cause_ids}
         return partial(find_ack_timeout, rules, followers=followers)
 
-    def _load_last_ok(self, events: Sequence[Event], ctx: Context) -> None:
-        """After a restart, look up the last OK check of each newly failing entity in the event log."""
+    def _load_last_ok(self, events: Iterable[Event], ctx: Context) -> None:
+        """After a restart, look up the last OK check of the entities of these events in the event log."""
         start = ctx.now - OK_SEARCH_PERIOD
         if self._since < start:
             return
-        failing = {event.entity_id for event in events if isinstance(event, (Check, NoEvents)) and event.state}
-        unknown = {entity: start for entity in failing if self._memory[entity].needs_ok_search}
+        unknown = {event.entity_id: start for event in events if self._memory[event.entity_id].needs_ok_search}
         if not 0 < len(unknown) <= MAX_OK_SEARCHES:
             return
         # A damaged part of the log must not keep an alarm from opening.

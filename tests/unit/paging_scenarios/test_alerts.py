@@ -1665,3 +1665,46 @@ def test_another_alerts_recovery_does_not_rule_out_the_host_after_a_restart():
         ),
         per_minute=2,
     )
+
+
+def test_a_prometheus_with_a_slow_clock_follows_its_host_after_a_restart():
+    assert_guarantee_holds(
+        Report(at("17:48:57.5"), "sw1-h1", CRITICAL),
+        WorkerRestart(at("18:00:00.22")),
+        Report(
+            at("18:07:43.3"),
+            "sw1-h1/app2",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            sender="slow4",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("18:07:43.3"),
+            expires=at("18:12:23.3"),
+            lag=3600,
+        ),
+        Report(
+            at("18:08:53.3"),
+            "sw1-h1/app2",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            sender="slow4",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("18:07:43.3"),
+            expires=at("18:13:33.3"),
+            lag=3600,
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), escalate=(Step(900, ("rota:ops/2",)),), repeat=1800),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob"), 43200), Rota("dba", ("dave", "erin"), 7200)),
+        per_minute=1,
+        ladders={
+            "alice": (
+                Channel("alice-sms", hours=(at("08:00:00"), at("18:00:00"))),
+                Channel("alice-call", after=180, states=(CRITICAL,)),
+            ),
+            "bob": (Channel("bob-sms", after=60), Channel("bob-call", after=240)),
+            "boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200)),
+        },
+    )
