@@ -1708,3 +1708,52 @@ def test_a_prometheus_with_a_slow_clock_follows_its_host_after_a_restart():
             "boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200)),
         },
     )
+
+
+def test_another_teams_page_does_not_cover_a_followers_alert_that_has_no_team():
+    assert_guarantee_holds(
+        SaveRule(at("07:15:07.6"), Rule("rule0", to=("alarm:team",), repeat=3600, terse=True)),
+        Window(at("15:26:32"), at("15:46:52"), "sw2-h0"),
+        Report(at("15:30:53.9"), "sw2", CRITICAL),
+        Report(
+            at("15:37:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:37:47"),
+        ),
+        Outage(at("15:43:10"), at("16:12:33"), "boss-phone", False),
+        Report(
+            at("15:46:32.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:33:42.6"),
+            expires=at("15:51:12.6"),
+        ),
+        Report(
+            at("15:51:12.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:33:42.6"),
+            expires=at("15:55:52.6"),
+        ),
+        Restart(at("15:56:26"), at("15:56:39")),
+        rules=(),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+        per_minute=1,
+    )
