@@ -112,6 +112,8 @@ bring_python() {
             "$VENV/bin/pip" --quiet --disable-pip-version-check install --no-compile --no-deps &>"$LOGS/pip.log" ||
             cannot "pip failed to install requirements/dev.txt, see $LOGS/pip.log"
         printf '%s\n' "$wanted" >"$VENV/complete"
+        # Compile the code once, or each test process would do it. The run itself reports any error.
+        [[ $size != quick ]] || "$VENV/bin/pytest" --size quick --collect-only -qq &>/dev/null || true
     fi
 }
 
@@ -174,6 +176,8 @@ main() {
     ((${#stages[@]})) || stages=("${STAGES[@]}")
     [[ $size == all || " ${paths[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
     mkdir -p "$LOGS"
+    # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
+    unset PYTHONDONTWRITEBYTECODE
     set_up
     # Tests list the checkout's files with git. A checkout that came as an archive gets a separate repository without commits.
     export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0=$PWD
@@ -182,8 +186,6 @@ main() {
         git init --quiet
     fi
     export PATH=$VENV/bin:$PATH VIRTUAL_ENV=$VENV
-    # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
-    unset PYTHONDONTWRITEBYTECODE
     if [[ $since ]]; then
         python -m tests.support.runner.changed "$since" >"$LOGS/changed.txt"
         mapfile -t -O "${#paths[@]}" paths <"$LOGS/changed.txt"

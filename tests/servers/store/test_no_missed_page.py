@@ -12,8 +12,6 @@ from canopsis.runtime import failed_items
 from canopsis.store import alarms, change_feed, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.fixture
 def site(store):
@@ -22,6 +20,7 @@ def site(store):
     return site
 
 
+@pytest.mark.quick
 def test_an_acknowledged_warning_that_turns_critical_is_paged(site):
     site.rule()
     site.check(1)

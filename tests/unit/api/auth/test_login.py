@@ -89,6 +89,7 @@ class TestLogin:
     @pytest.mark.parametrize(
         ("name", "password"), [("ann", "wrong"), ("bob", PASSWORD), ("ann", ""), ("some-admin", "")]
     )
+    @pytest.mark.full
     def test_failed_login_does_not_reveal_whether_the_user_exists(self, api, name, password):
         answer = login(api, name, password)
         assert answer.status_code == 401
