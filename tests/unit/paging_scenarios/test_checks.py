@@ -134,3 +134,20 @@ def test_a_failure_after_a_cancelled_alarm_is_reported_although_the_sender_was_d
         rules=(Rule("rule0", to=("contact:alice",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="web"),),
     )
+
+
+def test_a_recurring_check_is_paged_again_after_a_person_resolved_it():
+    assert_guarantee_holds(
+        Report(at("12:49:50.1"), "sw2-h1/app0", CRITICAL, event_id="script1"),
+        Report(at("12:53:37.7"), "sw2-h1/app0", OK, event_id="script1"),
+        Report(at("12:56:08.8"), "sw2-h1/app0", CRITICAL, event_id="script1"),
+        Act(at("13:31:04.937"), "sw2-h1/app0", "resolve"),
+        Report(at("13:31:13.8"), "sw2-h1/app0", CRITICAL, event_id="script1"),
+        rules=(Rule("rule0", to=("rota:ops",), states=(CRITICAL,), repeat=3600, ack_timeout=1200),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        per_minute=2,
+    )

@@ -9,7 +9,7 @@ from typing import Protocol
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging import holds, ladders, manual_pages, past_problems
 from canopsis.core.notifications.paging.changes import AlarmChange
@@ -129,6 +129,12 @@ def _is_cause_ruled_out(alarm: Alarm, cause: Alarm) -> bool:
     """Whether the alarm's check was OK after ``cause`` began to fail, which shows that the two are unrelated."""
     is_manual = alarm.cause is not None and alarm.cause.by == "hand"
     return not is_manual and alarm.last_ok > (cause.failed_at or cause.updated)
+
+
+def _was_ended_by_hand(alarm: Alarm) -> bool:
+    """Whether a person resolved the alarm while it was failing."""
+    by_person = any(step.type == "resolve" and step.author != SYSTEM for step in alarm.steps)
+    return by_person and alarm.updated == alarm.resolved
 
 
 def _last_cause_ids(notices: Iterable[Notice]) -> set[str]:
@@ -488,8 +494,7 @@ class _Round:
         """Report a problem that is past and an alarm that is resolved, and close the notice once that is done."""
         alarm, rule = situation.alarm, self._rules.get(notice.rule)
         pages = rule is not None and rule.act.mode is Mode.PAGING
-        is_resolved_by_hand = any(match.is_resolved for change in situation.changes for match in change.alerts)
-        has_recovered = not alarm.open and not alarm.state and not is_resolved_by_hand
+        has_recovered = not alarm.open and not alarm.state and not _was_ended_by_hand(alarm)
         if pages and has_recovered and resolution_waits(notice, next_alarm_at=situation.next_alarm_at, now=self._now):
             notice.wake_by(ends_at(notice))
             return
