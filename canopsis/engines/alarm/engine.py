@@ -301,6 +301,8 @@ class AlarmEngine(Engine):
             known.has_logged_checks = newest is not None
             if newest is not None and newest.state == 0:
                 known.last_ok = newest.timestamp
+                if newest.alert_starts and known.alarm is None:
+                    known.unseen_alert = newest.alert_fingerprint, newest.alert_starts
 
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""
@@ -360,8 +362,9 @@ class AlarmEngine(Engine):
         if known.newest is None or not at < known.newest <= now:
             known.newest = at
         if not event.state:
-            known.unseen_alert = None
-            if event.alert_starts and known.alarm is None:
+            if not event.alert_starts or known.alarm is not None:
+                known.unseen_alert = None
+            elif known.unseen_alert != (event.alert_fingerprint, event.alert_starts):
                 known.earlier_ok, known.unseen_alert = known.last_ok, (event.alert_fingerprint, event.alert_starts)
                 known.was_failing = False
             if known.alarm is None or not known.alarm.alerts:

@@ -258,6 +258,8 @@ class CheckResult(NamedTuple):
 
     timestamp: float
     state: int
+    alert_fingerprint: str = ""
+    alert_starts: float | None = None
 
 
 def newest_checks(db: Store, since: Mapping[str, float], now: float) -> dict[str, float]:
@@ -327,7 +329,7 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
         known = results.get(head.entity_id)
         # Of two checks with the same time, the one that was received later counts.
         if known is None or head.timestamp >= known.timestamp:
-            results[head.entity_id] = CheckResult(head.timestamp, head.state)
+            results[head.entity_id] = CheckResult(head.timestamp, head.state, head.alert_fingerprint, head.alert_starts)
     return results
 
 

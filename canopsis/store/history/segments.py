@@ -358,6 +358,7 @@ class Head(msgspec.Struct):
     """Whether a check arrived after a newer one. Not ``bool``, for the same reason."""
     connector: str = ""
     alert_fingerprint: Any = ""
+    alert_starts: Any = None
     sent_timestamp: float | None = None
 
 

@@ -157,7 +157,12 @@ class FakeContext:
     def check_results(self, entity_ids: Mapping[str, float], _now: float) -> dict[str, event_log.CheckResult]:
         self._read("check_results", *sorted(entity_ids))
         checks = (entry for entry in self.log if isinstance(entry, Check) and entry.entity_id in entity_ids)
-        return {check.entity_id: event_log.CheckResult(check.timestamp, check.state) for check in checks}
+        return {
+            check.entity_id: event_log.CheckResult(
+                check.timestamp, check.state, check.alert_fingerprint, check.alert_starts
+            )
+            for check in checks
+        }
 
     def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
         return [msgspec.to_builtins(alarm) for alarm in self.alarms.values()]

@@ -1757,3 +1757,40 @@ def test_another_teams_page_does_not_cover_a_followers_alert_that_has_no_team():
         fallback=("contact:boss", "ops-chat"),
         per_minute=1,
     )
+
+
+def test_a_restart_between_the_first_two_reports_of_a_slow_clock_keeps_the_grouping():
+    assert_guarantee_holds(
+        Report(at("13:27:18.9"), "sw2-h0", CRITICAL),
+        Report(
+            at("13:32:01.7"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            sender="slow2",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("13:32:01.7"),
+            expires=at("13:36:41.7"),
+            lag=3600,
+        ),
+        WorkerRestart(at("13:32:03.162")),
+        Report(
+            at("13:33:11.7"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            sender="slow2",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("13:32:01.7"),
+            expires=at("13:37:51.7"),
+            lag=3600,
+        ),
+        rules=(Rule("rule1", to=("alarm:team",), states=(CRITICAL,), repeat=1800, broken_template=True),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
+        per_minute=2,
+    )
