@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection, HTTPSConnection
 from itertools import count
 from pathlib import Path
@@ -31,6 +31,7 @@ ALL = ("site1", "site2", "site3")
 ADDRESS, THIS_MACHINE = "10.90.0.100", "10.90.0.1"
 ALERTMANAGER_PORT = 9093
 OUTAGE_SECONDS = 30
+SATURATED_SECONDS = 20 * 60
 CA_FILE = plays.inventory() / "group_vars/canopsis/tls/ca.pem"
 
 
@@ -143,6 +144,39 @@ def test_a_rolling_restart_of_the_web_servers_fails_no_request(hosts, key):
         run.result()
     assert statuses == {202}
     assert all(pids != site.pids(hosts[name], "gunicorn") for name, pids in zip(ALL, before, strict=True))
+
+
+def read_failovers(host, secret):
+    """Return what changes whenever a part of the site takes a host or a program for dead."""
+    broker_log = host.file(f"{site.PREFIX}/var/log/rabbitmq/rabbitmq.log").content_string
+    journal = host.check_output("journalctl --unit keepalived --unit haproxy")
+    return {
+        "database term": site.database(host, secret, "client.admin.command('replSetGetStatus')['term']"),
+        "broker elections": broker_log.count("candidate -> leader"),
+        "moves of the address": journal.count("Entering MASTER STATE"),
+        "servers marked down": journal.count(" is DOWN"),
+        "programs": site.as_user(host, "pgrep -f '[c]anopsis engine run'"),
+    }
+
+
+def test_saturated_cores_cause_no_failover_and_no_warning(hosts, pager, key, secret):
+    settings, watchdog = "/api/v1/notification-settings/default", f"{site.PREFIX}/bin/canopsis watchdog status"
+    assert request("PUT", settings, {"fallback": ["pager"]}, key=key) in (200, 201)
+    site.eventually(lambda: all("notifies   pager" in site.as_user(hosts[name], watchdog) for name in ALL), True, 120)
+    before = {name: read_failovers(hosts[name], secret) for name in ALL}
+
+    event, statuses = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}, set()
+    with ExitStack() as stack:
+        for _ in range(2 * os.cpu_count()):
+            stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"])).kill)
+        deadline = time.monotonic() + SATURATED_SECONDS
+        while time.monotonic() < deadline:
+            statuses.add(request("POST", "/api/v1/events", event, key=key))
+            threading.Event().wait(1)
+
+    assert request("PUT", settings, {"fallback": []}, key=key) == 200
+    assert {name: read_failovers(hosts[name], secret) for name in ALL} == before
+    assert (statuses, list(pager.bodies)) == ({202}, [])
 
 
 @contextmanager
