@@ -235,9 +235,7 @@ class AlertClocks:
 
         tracked.state, tracked.mute, tracked.count = match.state, match.mute, match.count
         tracked.occurrence, tracked.urgency = match.occurrence, max(tracked.urgency, match.urgency)
-        # A state from before the first page was reported to nobody, so its return counts as worse.
-        is_unseen = not (tracked.was_due or tracked.is_reported or tracked.muted_at)
-        tracked.worst_state = max(0 if is_unseen else tracked.worst_state, match.state, key=WEIGHTS.__getitem__)
+        tracked.worst_state = max(tracked.worst_state, match.state, key=WEIGHTS.__getitem__)
         if matches_rule:
             tracked.matched_state, tracked.text = match.state, match.text
 
