@@ -18,7 +18,7 @@ from canopsis.core.notifications.paging.alert_matching import MAX_TEXT, match_al
 from canopsis.core.notifications.paging.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.paging.notice import RECOVERY_TIME, EscalationRun, Notice, Progress, TrackedAlert
 from canopsis.core.notifications.paging.situation import Situation
-from canopsis.core.notifications.rule import BY_HAND, ActiveRule
+from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.status import STATES, WEIGHTS
 
 MAX_ENDED_ALERTS = 500
@@ -96,20 +96,8 @@ class AlertClocks:
         pages = {recipient.name: recipient.delivered for recipient in notice.recipients if recipient.delivered}
         of_any_rule = (recipient.delivered for other in situation.notices for recipient in other.recipients)
         last_page_at = max((page.at for page in of_any_rule if page), default=0.0)
-        # A rule can share a page by hand, which names only the alerts that fire.
-        by_hand = {
-            recipient.page.notification_id
-            for other in situation.notices
-            for recipient in other.recipients
-            if other.rule == BY_HAND and recipient.page and not recipient.page.shared
-        }
         for tracked in notice.alerts if last_page_at else ():
-            ended_at = tracked.break_at or inf
-            named_by = {
-                name
-                for name, page in pages.items()
-                if page.at >= tracked.news_at and (page.at < ended_at or page.notification_id not in by_hand)
-            }
+            named_by = {name for name, page in pages.items() if page.at >= tracked.news_at}
             for run in self._find_runs(tracked):
                 named = [name for name in run.audience if name in named_by]
                 if tracked.is_firing or not tracked.is_reported:

@@ -16,6 +16,7 @@ from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext, Occasion, PageRequest
 from canopsis.core.notifications.messages.message_status import worst_state
+from canopsis.core.notifications.paging.alert_problems import name_alerts
 from canopsis.core.notifications.paging.escalation_and_handover import Escalator
 from canopsis.core.notifications.paging.notice import EscalationRun, Notice, Page, Phase, Problem, Recipient
 from canopsis.core.notifications.paging.situation import Situation
@@ -64,7 +65,12 @@ class ManualEscalator(Escalator):
     def _context_for(self, occasion: Occasion, recipient: Recipient) -> MessageContext:
         # Each request is a first page, so earlier deliveries do not count, and the person's ladder starts again.
         recipient.is_current = False
-        return MessageContext(occasion=occasion, request=self.run.request)
+        context = MessageContext(occasion=occasion, request=self.run.request)
+        # Rules share this page, so it must name the alerts that ended before their page.
+        tracked_alerts = [tracked for notice in self._situation.notices for tracked in notice.alerts]
+        if not any(tracked.needs_report for tracked in tracked_alerts):
+            return context
+        return name_alerts(context, self._situation, alert_ids={tracked.id for tracked in tracked_alerts}, paged_at=0.0)
 
     def _words_for(self, context: MessageContext, recipient: Recipient) -> tuple[tuple[str, ...], str]:  # noqa: ARG002
         return (OPENED,), ""
