@@ -1794,3 +1794,103 @@ def test_a_restart_between_the_first_two_reports_of_a_slow_clock_keeps_the_group
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
         per_minute=2,
     )
+
+
+def test_an_alert_that_ended_before_a_page_by_hand_is_still_reported():
+    assert_guarantee_holds(
+        Report(
+            at("08:02:33.8"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert12",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("08:02:47.8"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert9",
+            format="alertmanager",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("08:02:47.8"),
+        ),
+        Report(
+            at("08:03:40.6"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("08:03:40.6"),
+        ),
+        Report(
+            at("08:04:17.5"),
+            "sw1-h1/app0",
+            OK,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("08:03:40.6"),
+        ),
+        PageByHand(at("08:05:03.15"), "sw1-h1/app0"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("contact:alice",),
+                escalate=(Step(900, ("contact:alice", "contact:bob")),),
+                repeat=3600,
+                ack_timeout=1200,
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )
+
+
+def test_both_teams_are_paged_for_an_alert_that_returned_while_the_sender_was_down():
+    assert_guarantee_holds(
+        Absence(at("05:09:53"), at("06:02:20"), "alice"),
+        Restart(at("05:34:18"), at("05:42:09")),
+        Report(
+            at("05:34:37.5"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("05:34:37.5"),
+            expires=at("05:39:17.5"),
+        ),
+        Report(
+            at("05:36:41.8"),
+            "sw2-h1/app0",
+            OK,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("05:34:37.5"),
+        ),
+        Report(
+            at("05:38:20.9"),
+            "sw2-h1/app0",
+            WARNING,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "warning", "priority": "P4"},
+            started=at("05:38:20.9"),
+            expires=at("05:43:00.9"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team",), after=300, escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        rotas=(Rota("ops", ("alice",), 14400), Rota("dba", ("dave", "erin"), 7200)),
+        per_minute=2,
+    )
