@@ -232,7 +232,11 @@ def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, v
         assert {request("GET", link, port=port) for link in links.values() for port in (443, 8443)} == {200}
         expect(console.get_by_text(last).first).to_be_attached(timeout=90_000)
 
-    site.eventually(lambda: (site.status(hosts[victim])[0], site.broker_hosts(hosts[victim])), (0, set(ALL)), 120)
+    def read_health():
+        host = hosts[victim]
+        return mishaps.is_up(host) and (site.status(host)[0], site.broker_hosts(host))
+
+    site.eventually(read_health, (0, set(ALL)), 120)
 
 
 def test_a_host_joins_through_the_firewall_and_a_second_run_changes_nothing(hosts, tmp_path):

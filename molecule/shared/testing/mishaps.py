@@ -45,7 +45,7 @@ def switch_off(name: str) -> None:
 def switch_on(name: str, host: Any) -> None:
     """Boot the host ``name``, and return when its site has started or given up."""
     _engine("start", name)
-    eventually(lambda: _booted(host), True, 600)
+    eventually(lambda: is_up(host), True, 600)
 
 
 def _engine(verb: str, name: str) -> None:
@@ -53,7 +53,7 @@ def _engine(verb: str, name: str) -> None:
     making.run([making.find_engine(), verb, making.container_of(plays.inventory().parent.name, name)])
 
 
-def _booted(host: Any) -> bool:
+def is_up(host: Any) -> bool:
     # testinfra raises RuntimeError when SSH cannot connect.
     with suppress(RuntimeError):
         return host.run("systemctl is-system-running --wait").stdout.strip() in ("running", "degraded")
