@@ -1894,3 +1894,30 @@ def test_both_teams_are_paged_for_an_alert_that_returned_while_the_sender_was_do
         rotas=(Rota("ops", ("alice",), 14400), Rota("dba", ("dave", "erin"), 7200)),
         per_minute=2,
     )
+
+
+def test_a_worse_priority_ends_a_groups_acknowledgement_under_a_rule_that_reports_no_changes():
+    assert_guarantee_holds(
+        Report(at("13:21:27.4"), "sw1-h0", UNKNOWN),
+        Report(
+            at("14:05:55.7"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("14:06:37.454"), "sw1-h0/app0", "ack", on_cause=True, duration=600),
+        Report(
+            at("14:07:20.9"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("14:15:00.3"), "sw1-h0", OK),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), repeat=3600, terse=True),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 14400)),
+    )

@@ -211,6 +211,8 @@ class AlertClocks:
             tracked.joined_at = at
             self._note_news(tracked, at)
         is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
+        if is_worse:
+            tracked.changed_at = at  # Under any rule, an earlier acknowledgement of its group no longer covers it.
         if is_worse and self._rule.act.reports_worse:
             self._note_news(tracked, at)
         elif tracked.mute is not None and match.mute is None and not self._stays_muted_with_group(tracked, match):
