@@ -24,7 +24,7 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     # Collecting the tests allocates many objects, and hardly any garbage.
-    gc.set_threshold(50_000)
+    gc.set_threshold(20_000)
     settings.load_profile("all" if config.option.all else "short")
     config.pluginmanager.register(SizeSelection(config))
     config.pluginmanager.register(Groups(config))
