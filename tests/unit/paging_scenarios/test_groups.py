@@ -602,3 +602,24 @@ def test_a_service_with_a_slow_clock_follows_its_host():
         ),
         per_minute=2,
     )
+
+
+def test_a_causes_escalation_goes_on_when_the_follower_that_started_it_recovers():
+    assert_guarantee_holds(
+        Report(at("11:33:31"), "sw1-h2", UNKNOWN),
+        Report(at("11:38:22.7"), "sw1-h2/app0", CRITICAL, sender="slow1", lag=3600),
+        Report(at("11:52:40.5"), "sw1-h2", CRITICAL),
+        Report(at("11:53:41.6"), "sw1-h2/app0", OK, sender="slow1", lag=3600),
+        rules=(
+            Rule(
+                "rule1",
+                to=("alarm:team", "ops-chat"),
+                states=(CRITICAL,),
+                escalate=(Step(600, ("contact:boss",)),),
+                repeat=3600,
+                broken_template=True,
+            ),
+        ),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice",), 28800), Rota("dba", ("dave", "erin"), 28800)),
+    )

@@ -190,7 +190,12 @@ class Escalations:
 
     def _has_expired(self, run: EscalationRun) -> bool:
         # While the sender was down, a problem can have ended and another begun.
-        is_for_earlier_problem = run.started_at < self._notice.began_at and not self._followers
+        began_at = self._notice.began_at
+        is_for_earlier_problem = run.started_at < began_at and not self._followers
+        if is_for_earlier_problem and run.paused_at is None:
+            # A follower may have started the escalation. Keep it if it has since paged for the cause's own problem.
+            pages = (recipient.page for recipient in self._notice.recipients if recipient.name in run.audience)
+            is_for_earlier_problem = not any(page and page.at >= began_at for page in pages)
         has_paused_long = run.paused_at is not None and self._now >= run.paused_at + RECOVERY_TIME
         return is_for_earlier_problem or (has_paused_long and not self._evaluation.awaits_shift(run))
 
