@@ -123,7 +123,7 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
         placed,
         failed_at=failed_at,
         last_ok=last_ok,
-        arrived_late_at=alarm.get("arrived_late_at", 0.0),
+        arrived_late_at=float(alarm.get("arrived_late_at") or 0.0),
         in_maintenance=bool(alarm.get("maintenance")),
         is_from_device=alarm.get("connector") in DEVICE_CONNECTORS,
         service=service,
