@@ -38,7 +38,7 @@ class FollowerCounts:
         self._counted: dict[str, tuple[AlarmNode, Cause]] = {}
 
     def update(self, alarm_id: str, node: AlarmNode | None, cause: Cause | None) -> None:
-        """Count an alarm as it is now. Without a node or a cause, it follows nothing."""
+        """Move an alarm to the totals of ``cause``. If ``node`` or ``cause`` is None, only remove it."""
         if earlier := self._counted.pop(alarm_id, None):
             self._count(*earlier, amount=-1)
         if node is not None and cause is not None:

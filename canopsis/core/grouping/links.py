@@ -76,7 +76,8 @@ def find_cause_edge(
     """
     for cause, by, detail in _candidates(node, best, host_is_reachable=host_is_reachable):
         max_head_start = within[detail] if by == "cause" else DEFAULT_WITHIN
-        # An alarm from a slow clock only looks older. If its cause was late too, both come from a backlog.
+        # A slow clock makes an alarm look older than its cause, so use the time at which it arrived. If the cause
+        # arrived late too, both were in a backlog, and their own times are correct.
         began = node.began if cause.arrived_late_at else max(node.began, node.arrived_late_at)
         is_in_time = began >= cause.began - max_head_start
         already_linked = old is not None and old.to == cause.id

@@ -12,7 +12,7 @@ CONTINUES_WITHIN = 300.0
 """Seconds after a failing alarm was closed within which the next alarm of its entity is the same failure."""
 
 MAX_TIMELY_LAG = 60.0
-"""A failure that is older on arrival comes from a backlog, or from a slow clock that is not recognised yet."""
+"""A failure counts as late if it arrives more than this many seconds after its own timestamp."""
 
 _FIELDS = frozenset({"failed_at", "last_ok", "arrived_late_at"})
 

@@ -116,7 +116,8 @@ class _CachedEntity:
     @property
     def needs_ok_search(self) -> bool:
         is_failing = self.unrecovered is not None or (self.alarm is not None and self.alarm.state != 0)
-        # Since it was loaded as failing, this process has seen every OK. One in the log ended only a single alert.
+        # If the entity was failing when it was loaded, this process would have seen it recover. The event log could
+        # mislead: an OK there may have ended only one of its alerts.
         return not (is_failing or self.was_failing) and not self.last_ok and self.has_logged_checks is None
 
     def current(self, now: float) -> Alarm | None:
@@ -185,7 +186,8 @@ class AlarmEngine(Engine):
         topics = self._topics.current(ctx) if may_change else []
         changing = [event for event in events if event.entity_id in may_change]
         self._load_last_ok((event for event in changing if isinstance(event, (Check, NoEvents)) and event.state), ctx)
-        # An alert's recovery can turn out to be a failure from a slow clock. Search before it is in the log itself.
+        # The first alert from a Prometheus with a slow clock looks expired, so it arrives as an OK. Look up the
+        # entity's real last OK now, before that false one is logged.
         self._load_last_ok((event for event in events if type(event) is Check and event.alert_starts), ctx)
         storm = self._storms.load(batch, changing, ctx)
         history = None
@@ -283,7 +285,7 @@ class AlarmEngine(Engine):
         return partial(find_ack_timeout, rules, followers=followers)
 
     def _load_last_ok(self, events: Iterable[Event], ctx: Context) -> None:
-        """After a restart, look up the last OK check of the entities of these events in the event log."""
+        """After a restart, search the event log for the time at which each event's entity was last OK."""
         start = ctx.now - OK_SEARCH_PERIOD
         if self._since < start:
             return

@@ -24,7 +24,7 @@ OVERLAPPING_BATCHES = 3
 """With a backlog, this many batches are read at once, so that one can be processed while another is written."""
 
 READ_BYTES, STORM_READ_BYTES = 3 << 20, 400 << 10
-"""How much a worker reads at once. A number of messages is no limit when large ones suddenly follow small ones."""
+"""The bytes that a worker reads for one batch, normally and in a storm. Messages vary too much in size to count."""
 
 MIN_BATCH_SECONDS = 0.08
 """The minimum processing time of each part of a split backlog. Smaller parts would mostly pay for transactions."""

@@ -122,7 +122,7 @@ def _problem_of(document: Document) -> Problem:
 
 @lru_cache(maxsize=4096)
 def _share_owners(owners: tuple[str, ...]) -> tuple[str, ...]:
-    """Return one object for all equal values. Sorting a large group by team then reads far less memory."""
+    """Intern the tuple, so that the thousands of followers of one team share a single copy."""
     return owners
 
 

@@ -1600,7 +1600,7 @@ def test_an_alert_that_was_paged_as_a_warning_is_paged_when_it_is_critical_again
     )
 
 
-def test_another_alerts_recovery_does_not_rule_out_the_host_after_a_restart():
+def test_after_a_restart_an_alert_is_grouped_under_its_host_although_another_alert_recovered():
     assert_guarantee_holds(
         Report(at("07:54:22.1"), "sw2-h0", UNKNOWN),
         Report(
@@ -1667,7 +1667,7 @@ def test_another_alerts_recovery_does_not_rule_out_the_host_after_a_restart():
     )
 
 
-def test_a_prometheus_with_a_slow_clock_follows_its_host_after_a_restart():
+def test_an_alert_from_a_slow_clock_is_grouped_under_its_host_after_a_restart():
     assert_guarantee_holds(
         Report(at("17:48:57.5"), "sw1-h1", CRITICAL),
         WorkerRestart(at("18:00:00.22")),

@@ -172,7 +172,7 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
 
 
 def _name_past_alerts(alarm: DigestAlarm) -> str:
-    """Return the end of a past problem's line. Its subject names no alert, and no later message will."""
+    """Return a suffix such as `` (disk full and load high)`` that lists the alerts of a problem that has ended."""
     if not alarm.is_past or not alarm.alert_texts:
         return ""
     texts = [one_line(text, MAX_LINE // min(len(alarm.alert_texts), MAX_NAMED)) for text in alarm.alert_texts]

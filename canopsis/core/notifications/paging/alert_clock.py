@@ -76,7 +76,8 @@ class AlertClocks:
         for tracked in notice.alerts if alarm.maintenance is not None else ():
             if tracked.is_reported and (tracked.break_at or now) < alarm.maintenance_since:
                 tracked.was_due = False  # A window has begun during its break, so its return needs a page.
-        # If the sender was down, the entity's next alarm may have begun in time to continue these clocks.
+        # The entity's next alarm takes over the alerts that had only just ended when it opened. Compare with that time,
+        # because it can be long ago if the sender was down.
         needed_at = self._situation.next_alarm_at or now
         kept = [tracked for tracked in notice.alerts if needed_at < tracked.ends_at or tracked.needs_report]
         notice.alerts = _limit_ended_alerts(kept)

@@ -448,11 +448,8 @@ class Escalator:
         paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
         for tracked in self.notice.alerts if len(self._situation.alarm.alerts) > 1 else ():
             is_waiting = not tracked.was_due and tracked.mute is None
-            if (
-                tracked.is_firing
-                and (tracked.id in alert_ids or is_waiting)
-                and (page is None or page.at < tracked.news_at)
-            ):
+            is_named = tracked.is_firing and (tracked.id in alert_ids or is_waiting)
+            if is_named and (page is None or page.at < tracked.news_at):
                 # This recipient never learns of an earlier, worse state, so a return to it needs a page.
                 tracked.worst_state = tracked.state
         return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)

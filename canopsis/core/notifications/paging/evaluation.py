@@ -74,7 +74,8 @@ class Evaluation:
             muted_at=0.0 if muting is Muting.NONE else self._muted_since or self.situation.now,
             progress=notice.progress,
             owed_until=notice.owed_until,
-            # ``known_to`` skips the wait for a cause. With ``progress``, that wait cannot postpone the next step.
+            # If people already know of a follower, its group is paged without waiting for the cause, so that the next
+            # step is not delayed. A follower with ``progress`` keeps its step's time, and does not need this.
             known_to=() if notice.progress else notice.known_to,
         )
 

@@ -84,7 +84,8 @@ def _uncovered_alarms(
             is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.rule.reports_worse
             outdated = other.unreported_problems(since=escalator.notice.began_at) if is_outdated else ()
             for problem in (problem for problem in other.problems if problem not in outdated):
-                # A follower's problem names no alert. In another escalation of this rule, it stands for other alerts.
+                # A follower can have alerts for several teams, each with its own escalation under this rule. Reaching
+                # one team does not cover the alerts of another.
                 if other.notice is escalator.notice and problem.alarm_id != situation.alarm.id:
                     continue
                 unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}

@@ -66,7 +66,8 @@ class ManualEscalator(Escalator):
         # Each request is a first page, so earlier deliveries do not count, and the person's ladder starts again.
         recipient.is_current = False
         context = MessageContext(occasion=occasion, request=self.run.request)
-        # Rules share this page, so it must name the alerts that ended before their page.
+        # A rule may count this page as its own. The page must therefore also name any alert that ended before anybody
+        # was notified of it.
         tracked_alerts = [tracked for notice in self._situation.notices for tracked in notice.alerts]
         if not any(tracked.needs_report for tracked in tracked_alerts):
             return context

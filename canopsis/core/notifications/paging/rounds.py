@@ -56,7 +56,7 @@ class Records(Protocol):
         """Return the stored notification state (who was notified, what is due) of these alarms, for each rule."""
 
     def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
-        """Return the followers of the causes that have these notices."""
+        """Return the alarms grouped under some root causes. Each id names one root cause and one rule."""
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         """Return the ids of these entities' resolved alarms that were still failing at ``since`` or later."""

@@ -128,7 +128,8 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         alerts=matches,
         checked_at=source_time(event) if type(event) is Check else 0.0,
         pending_until=_end_of_delay(alert),
-        # Resolving an alert can bring up an old mute of the remaining ones, which is not this person's response.
+        # If the alerts that remain after a Resolve are all muted, the alarm becomes muted. Omit the author, so that
+        # this does not count as their response to a page by hand.
         author=speaker(event) if isinstance(event, Action) and not isinstance(event, Resolve) else "",
     )
     return Routing(change, send_now, triggered, held, snapshots)
