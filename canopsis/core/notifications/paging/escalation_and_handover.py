@@ -239,6 +239,9 @@ class Escalator:
         self._note_obstacles(*audience.missing)
         for destination in audience.destinations.values():
             occasion = self._occasion_for(destination, step)
+            if occasion == "worse" and (page := self._counting_page(destination.name)) and page.at < self._began_at:
+                # This is the first page about the cause's own problem, so reminders count from it.
+                self.run.reminded_at = self._now
             if occasion is not None:
                 self._page(destination, audience, occasion=occasion, step=step)
         self._note_audience(addresses, audience)
