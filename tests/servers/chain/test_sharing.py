@@ -211,7 +211,7 @@ def test_a_worker_reports_how_long_it_has_not_read_its_queues(site, monkeypatch)
         return max((worker.get("poll_age", 0) for worker in leases.instances(site.db, 30, "worker")), default=0)
 
     released, gather = threading.Event(), Consumer.gather
-    monkeypatch.setattr(Consumer, "gather", lambda *arguments: released.wait() and gather(*arguments))
+    monkeypatch.setattr(Consumer, "gather", lambda *args, **kwargs: released.wait() and gather(*args, **kwargs))
     site.run_in_thread("worker")
     try:
         eventually(lambda: poll_age() > 3, 60)
