@@ -1921,3 +1921,38 @@ def test_a_worse_priority_ends_a_groups_acknowledgement_under_a_rule_that_report
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 14400)),
     )
+
+
+def test_an_alert_that_a_shared_page_named_as_a_warning_is_paged_when_it_is_critical_again():
+    assert_guarantee_holds(
+        Report(
+            at("15:11:39.5"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:11:39.5"),
+        ),
+        Report(at("15:12:24"), "sw2-h0/app0", CRITICAL),
+        Act(at("15:12:40.71"), "sw2-h0/app0", "ack", on_cause=True),
+        Report(at("15:14:34.3"), "sw2-h0/app0", WARNING),
+        Act(at("15:20:06.811"), "sw2-h0/app0", "ackremove", on_cause=True),
+        Report(at("15:21:51.6"), "sw2-h0/app0", CRITICAL),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                after=300,
+                escalate=(Step(600, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+                repeat=3600,
+            ),
+            Rule("rule1", to=("rota:ops",), team="net", after=120, escalate=(Step(600, ("contact:boss",)),)),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )

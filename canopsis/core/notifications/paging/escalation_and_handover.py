@@ -432,6 +432,8 @@ class Escalator:
                 waiting_since=self._waiting_since(recipient),
             )
 
+        if self.notice.alerts and page.at == self._now:
+            self._forget_unreported_states(recipient.page)
         if page.result is DeliveryResult.DELIVERED:
             recipient.delivered = page
         elif not recipient.is_current:
@@ -449,13 +451,17 @@ class Escalator:
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
+        return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
+
+    def _forget_unreported_states(self, page: Page | None) -> None:
+        """Reset the worst state of the alerts that a new page names. ``page`` is its recipient's previous page."""
+        alert_ids = {problem.alert_id for problem in self.problems}
         for tracked in self.notice.alerts if len(self._situation.alarm.alerts) > 1 else ():
             is_waiting = not tracked.was_due and tracked.mute is None
             is_named = tracked.is_firing and (tracked.id in alert_ids or is_waiting)
             if is_named and (page is None or page.at < tracked.news_at):
                 # This recipient never learns of an earlier, worse state, so a return to it needs a page.
                 tracked.worst_state = tracked.state
-        return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
 
     def _mark_as_fallback(self, page: Page, occasion: Occasion) -> None:
         """If a newly queued page also goes to a fallback recipient, make it say that nobody else was reached."""
