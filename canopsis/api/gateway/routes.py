@@ -160,7 +160,18 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         allowed = f"a list of at most {MAX_MESSAGES} messages of a gateway"
         raise InputError.malformed("body", str(error), allowed) from None
-    return [message for message in messages if message["kind"] != "zabbix"], polled
+    return _without_resends([message for message in messages if message["kind"] != "zabbix"]), polled
+
+
+def _without_resends(messages: Sequence[Message]) -> list[Message]:
+    """Drop the copies that a device sent again. Their later time would get them rejected for reusing an id."""
+    first_by_id: dict[str, Message] = {}
+    kept = []
+    for message in messages:
+        first = first_by_id.setdefault(message["id"], message)
+        if message is first or message | {"received": first["received"]} != first:
+            kept.append(message)
+    return kept
 
 
 def _oid_names(call: Call) -> Mapping[str, str]:

@@ -536,3 +536,9 @@ def test_a_restart_is_still_recognised_when_the_gateway_sends_the_trap_again(sit
     site.is_broker_down = False
     send_trap(site, LINK_DOWN, 60)
     assert len(site.alarm("sw1/interface 7")["alerts"]) == 1
+
+
+def test_a_trap_that_its_device_sent_twice_is_one_event_and_no_rejection(site):
+    link_down = {"kind": "snmp", "id": "a1", "host": "10.0.4.1", "oid": "1.3.6.1.6.3.1.1.5.3"}
+    copies = [link_down | {"received": site.now - age} for age in (0.2, 0)]
+    assert site.web.call("POST", "/sources/gateway/gw", copies).json["data"] == [{"events": 1, "unmatched": 0}]
