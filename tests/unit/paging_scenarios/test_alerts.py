@@ -1956,3 +1956,33 @@ def test_an_alert_that_a_shared_page_named_as_a_warning_is_paged_when_it_is_crit
             Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
     )
+
+
+def test_a_check_that_turns_critical_just_after_another_alert_was_resolved_is_paged():
+    assert_guarantee_holds(
+        Report(at("07:42:41"), "sw1-h0/app3", WARNING),
+        Report(
+            at("07:43:49.2"),
+            "sw1-h0/app3",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("07:43:49.2"),
+        ),
+        Act(at("07:46:02.125"), "sw1-h0/app3", "resolve", key="alert5"),
+        Report(at("07:47:01.7"), "sw1-h0/app3", CRITICAL),
+        rules=(
+            Rule("rule0", to=("ops-chat",), after=300, escalate=(Step(900, ("rota:ops",)),)),
+            Rule(
+                "rule1",
+                to=("contact:alice",),
+                states=(CRITICAL, UNKNOWN),
+                after=30,
+                escalate=(Step(600, ("contact:alice", "contact:bob")),),
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 7200)),
+    )

@@ -79,7 +79,7 @@ class AlertClocks:
         # The entity's next alarm takes over the alerts that had only just ended when it opened. Compare with that time,
         # because it can be long ago if the sender was down.
         needed_at = self._situation.next_alarm_at or now
-        kept = [tracked for tracked in notice.alerts if needed_at < tracked.ends_at or tracked.needs_report]
+        kept = [tracked for tracked in notice.alerts if needed_at < tracked.kept_until or tracked.needs_report]
         notice.alerts = _limit_ended_alerts(kept)
         return self._summarise()
 

@@ -167,6 +167,11 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
         return inf if self.break_at is None else self.break_at + RECOVERY_TIME
 
     @property
+    def kept_until(self) -> float:
+        """When its notice forgets it. Without its record, a resolved alert would be taken for a plain check."""
+        return max(self.ends_at, self.observed_at + RECOVERY_TIME)
+
+    @property
     def needs_report(self) -> bool:
         """Whether it was due for a page, and ended before one reached anybody."""
         return not self.is_firing and self.was_due and not self.is_reported
