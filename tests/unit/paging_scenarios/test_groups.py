@@ -8,6 +8,7 @@ from tests.paging_simulator.scenario import (
     Act,
     Channel,
     DisableUser,
+    GroupingLag,
     Host,
     Outage,
     Override,
@@ -622,4 +623,18 @@ def test_a_causes_escalation_goes_on_when_the_follower_that_started_it_recovers(
         ),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice",), 28800), Rota("dba", ("dave", "erin"), 28800)),
+    )
+
+
+def test_a_follower_that_fell_due_before_it_joined_a_cause_under_repair_is_reported_after_a_restart():
+    assert_guarantee_holds(
+        GroupingLag(at("07:58:49"), at("07:59:41")),
+        Restart(at("07:58:51"), at("08:02:10")),
+        Report(at("07:58:52.5"), "sw2", UNKNOWN),
+        Repair(at("07:58:52.5"), "sw2", at("08:04:52.5"), "succeeded", at("07:59:32.5")),
+        Report(at("07:58:52.7"), "sw2-h0/http", CRITICAL),
+        Report(at("08:02:23.4"), "sw2-h0/http", OK),
+        Report(at("08:02:26.5"), "sw2", OK),
+        rules=(Rule("rule1", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=30),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
     )

@@ -481,10 +481,11 @@ class _Round:
             return
         rule = self._rules.get(notice.rule)
         has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
+        joined_at = 0.0 if alarm.cause is None else alarm.cause.since
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
             notice.repair = None
-        elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < repaired.created:
-            notice.repair = None  # It fell due before its cause began, while the sender was down.
+        elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < joined_at:
+            notice.repair = None  # It fell due before it joined its cause, while the sender was down.
         elif self._repairs is not None:
             notice.repair = repair = self._repairs.get(repaired.id)
             if repair is not None:
