@@ -638,3 +638,34 @@ def test_a_follower_that_fell_due_before_it_joined_a_cause_under_repair_is_repor
         rules=(Rule("rule1", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=30),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
     )
+
+
+def test_a_follower_that_leaves_an_older_group_waits_for_its_own_next_step():
+    assert_guarantee_holds(
+        GroupingLag(at("07:50:40"), at("07:50:49")),
+        Report(at("07:50:40.4"), "sw1", CRITICAL),
+        Report(at("07:50:48.5"), "sw1", OK),
+        Report(at("07:53:53.7"), "sw1", CRITICAL),
+        Report(at("07:56:37.3"), "sw1-h0", UNKNOWN),
+        Report(at("07:56:38.3"), "shop", UNKNOWN),
+        Report(at("07:57:06.6"), "sw1-h1", OK),
+        Report(at("07:57:09.4"), "sw1-h1/http", CRITICAL),
+        Report(at("07:57:10.4"), "shop", CRITICAL),
+        Report(at("07:57:27.7"), "sw1-h1", CRITICAL),
+        Report(
+            at("07:58:14.1"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(at("07:58:28.7"), "sw1-h1", OK),
+        rules=(Rule("rule1", to=("contact:alice",), escalate=(Step(600, ("contact:alice", "contact:bob")),)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="dba"),
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("shop", team="web"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )

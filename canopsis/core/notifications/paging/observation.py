@@ -60,7 +60,9 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
     owners = () if notice.problem is None else situation.filter_owners(notice.problem.owners, rule.act)
     for of_cause in (other for other in situation.cause_notices if other.id == notice.under):
         for run in (run for run in of_cause.runs if run.owners in (owners, None)):
-            notice.progress = Progress.furthest([notice.progress, run.progress])
+            # The group's escalation can be older than this alarm, whose next step must not come early.
+            shared = run.progress and Progress(run.step, max(run.step_at, notice.began_at + rule.act.after))
+            notice.progress = Progress.furthest([notice.progress, shared])
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
     # A mute of the group has ended its escalation.
