@@ -93,8 +93,9 @@ class LadderCheck:
         """Return when the person was first paged. A page by hand, and the end of a mute, start their ladder again."""
         if self.page.rule == BY_HAND:
             return self.page.created
-        is_alone = all(each.check is self.facts.alerts[self.page.entity][0] for each in self.group)
-        mutes = (self.subject.muted_alone - self.facts.downtime).longer_than(ON_TIME) if is_alone else NEVER
+        alert = self.facts.alerts[self.page.entity][0]
+        is_alone = all(problem.check is alert for problem in self.group)
+        mutes = (alert.muted_alone - self.facts.downtime).longer_than(ON_TIME) if is_alone else NEVER
         since = max((start for start, end in mutes if end <= self.page.created), default=0.0)
         return min(each.created for each in self.pages if each.created >= since)
 
@@ -126,8 +127,8 @@ class LadderCheck:
         )
         requests = (each for each in self.facts.observations.requests if each.entity == self.page.entity)
         # A rule with a notifier has no problems here. It pages the fallback if its program got no message.
-        failing = self.subject.failing
-        by_feed = failing - self.subject.muted_alone if self.page.rule in self.facts.feeds else NEVER
+        unmuted = union(alert.failing - alert.muted_alone for alert in self.facts.alerts[self.page.entity])
+        by_feed = unmuted if self.page.rule in self.facts.feeds else NEVER
         return union([*by_rule, by_feed, *(followed_up(self.facts, each) for each in requests)])
 
     def _must_go_on_until(self, end: float) -> bool:

@@ -1986,3 +1986,74 @@ def test_a_check_that_turns_critical_just_after_another_alert_was_resolved_is_pa
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 7200)),
     )
+
+
+def test_the_ladder_of_the_fallback_goes_on_for_a_new_alert_beside_a_snoozed_one():
+    assert_guarantee_holds(
+        Outage(at("11:46:27"), at("15:26:08"), "webhook", rejects=False),
+        Report(
+            at("12:29:27.7"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert6",
+            format="alertmanager",
+            replica="a",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("12:29:27.7"),
+        ),
+        Act(at("12:31:18.654"), "sw2-h1/app0", "snooze", on_cause=True, duration=1800),
+        Report(
+            at("12:31:22.9"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert10",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        rules=(Rule("webhook", direct=True),),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        fallback=("contact:boss", "ops-chat"),
+        ladders={"boss": (Channel("boss-phone"), Channel("boss-sms", after=120), Channel("boss-call", after=300))},
+    )
+
+
+def test_a_ladder_does_not_start_again_for_an_alert_that_outlived_its_cancellation():
+    assert_guarantee_holds(
+        Report(
+            at("12:41:04"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("12:41:24.327"), "sw2-h0/app0", "cancel"),
+        Report(
+            at("13:00:04"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Override(at("13:08:49"), at("14:04:49"), "ops", "boss"),
+        Restart(at("13:12:30"), at("13:23:03")),
+        Report(
+            at("13:23:40.3"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("ops-chat",), after=30, escalate=(Step(300, ("rota:ops",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        ladders={
+            "bob": (Channel("bob@example.org", states=(WARNING,)), Channel("bob-call", states=(CRITICAL, UNKNOWN))),
+            "boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240)),
+        },
+    )
