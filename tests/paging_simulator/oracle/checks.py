@@ -111,6 +111,11 @@ class Expiry:
     report: Report
 
 
+@dataclass(frozen=True)
+class Closure:
+    at: float
+
+
 class EntityHistory:
     """Replays the reports and actions of one entity.
 
@@ -119,7 +124,7 @@ class EntityHistory:
         alerts: One check for each alert and responsible team. A key has several if it became a new alert.
     """
 
-    def __init__(self, reports: list[Report], actions: list[Action], team: str) -> None:
+    def __init__(self, reports: list[Report], actions: list[Action], *, closed_at: list[float], team: str) -> None:
         self.check = Check(reports[0].entity, team)
         self.alerts: list[Check] = []
         self._reports = reports
@@ -130,7 +135,7 @@ class EntityHistory:
         self._seen_by_person: dict[str, Report] = {}
 
         expiries = [Expiry(report.expires, report) for report in reports if report.expires]
-        for event in sorted([*reports, *actions, *expiries], key=lambda event: event.at):
+        for event in sorted([*reports, *actions, *expiries, *map(Closure, closed_at)], key=lambda event: event.at):
             match event:
                 case Report():
                     self._receive(event)
@@ -141,6 +146,8 @@ class EntityHistory:
                         self._retire(key, event.at)
                 case Action(action="changestate"):
                     self._state_by_hand, self._seen_by_person = event.state, dict(self._firing)
+                case Closure():
+                    self._state_by_hand = None  # It ends with its alarm, as an acknowledgement does.
             self._record_states(event.at)
 
     def _receive(self, report: Report) -> None:

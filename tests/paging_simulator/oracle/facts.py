@@ -58,7 +58,9 @@ class Facts:
         self.alerts: dict[str, list[Check]] = {}
         for entity, of_entity in reports.items():
             actions = [action for action in observations.actions if action.entity == entity]
-            history = EntityHistory(of_entity, actions, team=day.site.hosts[host_of(entity)].team)
+            alarms = (alarm for alarm in observations.alarms.values() if alarm.entity == entity)
+            closed_at = [alarm.closed for alarm in alarms if alarm.closed < inf]
+            history = EntityHistory(of_entity, actions, closed_at=closed_at, team=day.site.hosts[host_of(entity)].team)
             self.checks[entity], self.alerts[entity] = history.check, history.alerts
 
         self.feeds = {rule.id for rule in day.site.rules if rule.direct}

@@ -2057,3 +2057,27 @@ def test_a_ladder_does_not_start_again_for_an_alert_that_outlived_its_cancellati
             "boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240)),
         },
     )
+
+
+def test_an_alert_that_was_set_to_warning_and_cancelled_is_paged_as_critical_in_its_next_alarm():
+    assert_guarantee_holds(
+        Report(
+            at("17:27:15.4"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("17:27:15.4"),
+        ),
+        Act(at("17:27:53.336"), "sw2-h0/app0", "changestate", state=WARNING),
+        Act(at("17:28:08.222"), "sw2-h0/app0", "cancel"),
+        rules=(
+            Rule(
+                "rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), ack_timeout=300, broken_template=True
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 14400)),
+    )
