@@ -42,14 +42,14 @@ def cached_file(files: dict[str, StaticFile], name: str, make: Callable[[], byte
     return files[name]
 
 
-def send(found: StaticFile) -> Response:
+def send(static_file: StaticFile) -> Response:
     """Return the response for a static file, gzipped if the client accepts that, or 304 if its ETag matches."""
     use_gzip = _accepts_gzip()
-    response = Response(found.packed if use_gzip else found.data, content_type=found.media)
+    response = Response(static_file.packed if use_gzip else static_file.data, content_type=static_file.media)
     if use_gzip:
         response.content_encoding = "gzip"
     response.vary.add("Accept-Encoding")
-    return with_revalidation(response, found.etag + ("-gzip" if use_gzip else ""))
+    return with_revalidation(response, static_file.etag + ("-gzip" if use_gzip else ""))
 
 
 def with_revalidation(response: Response, etag: str) -> Response:

@@ -272,16 +272,16 @@ def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
     return listing
 
 
-def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> int:
-    steps = [list(islice(parts(api, f"{PREFIX}/alarms/{alarm['_id']}/steps"), args.limit)) for alarm in found]
+def _show_steps(api: Api, alarms: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> int:
+    steps = [list(islice(parts(api, f"{PREFIX}/alarms/{alarm['_id']}/steps"), args.limit)) for alarm in alarms]
     if args.json:
-        show_json([{**alarm, "steps": own} for alarm, own in zip(found, steps, strict=True)])
+        show_json([{**alarm, "steps": own} for alarm, own in zip(alarms, steps, strict=True)])
         return DONE
     now, width, names = time.time(), _width(), DisplayNames(api)
     shown = [
         f"{' '.join(row(alarm, now)[:2])}  {_name_of(alarm)}\n"
         f"{_cut_lines(table(STEPS_HEADER, (step_row(names.replace_ids(step)) for step in own)), width)}"
-        for alarm, own in zip(found, steps, strict=True)
+        for alarm, own in zip(alarms, steps, strict=True)
     ]
     print_line("\n\n".join(shown) or NONE)
     return DONE
@@ -336,50 +336,48 @@ def _pause(seconds: float) -> None:
         sys.stdin.readline()
 
 
-def _render_list(found: Mapping[str, Any], args: argparse.Namespace, names: DisplayNames) -> str:
+def _render_list(page: Mapping[str, Any], args: argparse.Namespace, names: DisplayNames) -> str:
     if args.group_by:
-        groups = [row | {"value": names.replace_id(args.group_by, row["value"])} for row in found["data"]]
-        return render_groups({**found, "data": groups}, args.group_by)
-    alarms = [names.replace_ids(row) for row in found["data"]]
-    return render({**found, "data": alarms}, time.time(), _width(), args.columns)
+        groups = [row | {"value": names.replace_id(args.group_by, row["value"])} for row in page["data"]]
+        return render_groups({**page, "data": groups}, args.group_by)
+    alarms = [names.replace_ids(row) for row in page["data"]]
+    return render({**page, "data": alarms}, time.time(), _width(), args.columns)
 
 
-def _fold_hint(api: Api, query: Mapping[str, object], found: Mapping[str, Any]) -> str:
+def _fold_hint(api: Api, query: Mapping[str, object], page: Mapping[str, Any]) -> str:
     """Return a footer hint such as ``, 3 causes (see --fold)`` if the list has grouped alarms. Raises SiteError."""
-    if "alarms" in found or not any(row.get("cause") for row in found["data"]):
+    if "alarms" in page or not any(row.get("cause") for row in page["data"]):
         return ""
     lines = _listing(api, {**query, "fold": "true", "limit": 0})
     return f", {counted(lines['total'], 'cause')} (see --fold)" if lines["total"] < lines["alarms"] else ""
 
 
-def _count_text(found: Mapping[str, Any], noun: str) -> str:
+def _count_text(page: Mapping[str, Any], noun: str) -> str:
     """Format the size of a page as ``3 alarms``, or as ``3 of 70 alarms`` if there are more."""
-    shown = len(found["data"])
-    return f"{shown} of {counted(found['total'], noun)}" if found["total"] > shown else counted(shown, noun)
+    shown = len(page["data"])
+    return f"{shown} of {counted(page['total'], noun)}" if page["total"] > shown else counted(shown, noun)
 
 
-def render_groups(found: Mapping[str, Any], field: str) -> str:
-    groups = found["data"]
+def render_groups(page: Mapping[str, Any], field: str) -> str:
+    groups = page["data"]
     if not groups:
         return NONE
     rows = [
         (STATES[group["state"]].upper(), group["count"], group["unhandled"], _cell(group["value"]) or "(none)")
         for group in groups
     ]
-    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_count_text(found, 'group')}"
+    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_count_text(page, 'group')}"
 
 
-def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = DEFAULT_COLUMNS) -> str:
+def render(page: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = DEFAULT_COLUMNS) -> str:
     """Return a page of alarms as a table at most ``width`` wide."""
-    alarms = found["data"]
+    alarms = page["data"]
     if not alarms:
         return NONE
-    lines = map(_with_worst_state, alarms) if "alarms" in found else alarms
+    lines = map(_with_worst_state, alarms) if "alarms" in page else alarms
     text = table([column.upper() for column in columns], [_cells(alarm, now, columns) for alarm in lines])
-    hides = found.get("alarms", 0) > found["total"]
-    shown = (
-        f"{_count_text(found, 'cause')}, {counted(found['alarms'], 'alarm')}" if hides else _count_text(found, "alarm")
-    )
+    hides = page.get("alarms", 0) > page["total"]
+    shown = f"{_count_text(page, 'cause')}, {counted(page['alarms'], 'alarm')}" if hides else _count_text(page, "alarm")
     return f"{_cut_lines(text, width)}\n{shown}"
 
 

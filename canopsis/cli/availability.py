@@ -70,9 +70,9 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return parse.parse_args(argv)
 
 
-def _cells(found: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
-    share = found["availability"]
+def _cells(figures: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
+    share = figures["availability"]
     # Round down, so that a short outage does not show as 100 %.
     available = "no data" if share is None else f"{int(round(share * 100_000, 6)) / 1000:.3f} %"
-    spent = [text_of(found["seconds"].get(name, 0)) for name in (*STATES, "maintenance", "no_data")]
-    return [available, *spent, times.format_period(found["from"], found["to"], zone)]
+    spent = [text_of(figures["seconds"].get(name, 0)) for name in (*STATES, "maintenance", "no_data")]
+    return [available, *spent, times.format_period(figures["from"], figures["to"], zone)]

@@ -63,12 +63,12 @@ def _export(args: argparse.Namespace) -> int:
         raise InputError("--json", args.to, allowed, problem=problem, advice="Remove --json, or export to a file")
     query = {"kind": args.kind or None, "ended": str(args.ended).lower(), "format": "json" if is_json else "yaml"}
     exported = config_client.export(config_client.connect(Prefix.find()), query, secrets=args.secrets)
-    for each in exported:
-        if "left_out" in each:
-            print_progress(f"{each['kind']} is left out: {each['left_out']}")
-        for item in each.get("unusable", ()):
+    for section in exported:
+        if "left_out" in section:
+            print_progress(f"{section['kind']} is left out: {section['left_out']}")
+        for item in section.get("unusable", ()):
             print_progress(f"left out, because this release cannot use it: {item}")
-    kinds = [each for each in exported if "left_out" not in each]
+    kinds = [section for section in exported if "left_out" not in section]
     if args.to == "-":
         # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
         write_export(_join_exports(kinds, is_json).encode())

@@ -79,7 +79,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     return _play(by_verb[verb], rest)
 
 
-def _help(found: dict[str, Playbook]) -> str:
+def _help(by_verb: dict[str, Playbook]) -> str:
     lines = [
         _USAGE,
         "",
@@ -95,7 +95,7 @@ def _help(found: dict[str, Playbook]) -> str:
         "",
         "playbooks:",
     ]
-    lines += (f"  {playbook.verb:<16}{playbook.purpose}" for playbook in found.values())
+    lines += (f"  {playbook.verb:<16}{playbook.purpose}" for playbook in by_verb.values())
     lines += [
         "",
         "A playbook takes the arguments of ansible-playbook: --check --diff, --limit HOST, --tags TAG, -e NAME=VALUE",
@@ -141,7 +141,7 @@ def exec_ansible(invocation: PlaybookCommand, environ: Mapping[str, str]) -> NoR
     os.execve(invocation.arguments[0], invocation.arguments, environ)  # noqa: S606 - no shell is wanted
 
 
-def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
+def _local(by_verb: Mapping[str, Playbook], argv: Sequence[str]) -> int:
     """Create the inventory folder for a site on this machine, and deploy the site."""
     about = "Build and start a site on this machine. Run it again to repair or update it."
     parse = parser("canopsis-deploy local", about, LOCAL_EXAMPLES)
@@ -151,7 +151,7 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
     init(find_home(), args.folder, LOCAL_SAMPLE)
     arguments = [_with_absolute_file(argument) for argument in rest]
     os.chdir(args.folder)
-    return _play(found["site"], arguments)
+    return _play(by_verb["site"], arguments)
 
 
 def _with_absolute_file(argument: str) -> str:

@@ -30,12 +30,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis doctor", "List the site's problems and how to fix them. Changes nothing.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    found, _ = examine(own_prefix())
+    report, _ = examine(own_prefix())
     if args.json:
-        show_json(found)
+        show_json(report)
     else:
-        print_line(render(found))
-    return EXIT_CODES[found["state"]]
+        print_line(render(report))
+    return EXIT_CODES[report["state"]]
 
 
 def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
@@ -69,16 +69,16 @@ def _status(prefix: Prefix) -> HealthReport:
 def _is_duplicate(problem: Problem, first: Sequence[Problem]) -> bool:
     """Return whether ``problem`` duplicates a full-disk or configuration fault that is already listed."""
     return any(
-        each.is_fault and (each.where == problem.where or f"{each.where}: {each.what}" in problem.what)
-        for each in first
+        earlier.is_fault and (earlier.where == problem.where or f"{earlier.where}: {earlier.what}" in problem.what)
+        for earlier in first
     )
 
 
-def render(found: Mapping[str, Any]) -> str:
-    if not found["findings"]:
+def render(report: Mapping[str, Any]) -> str:
+    if not report["findings"]:
         return "all is well"
-    parts = ("\n".join(_lines(number, finding)) for number, finding in enumerate(found["findings"], 1))
-    return "\n\n".join((status.STATE_HEADINGS[found["state"]], *parts))
+    parts = ("\n".join(_lines(number, finding)) for number, finding in enumerate(report["findings"], 1))
+    return "\n\n".join((status.STATE_HEADINGS[report["state"]], *parts))
 
 
 def _lines(number: int, finding: Mapping[str, Any]) -> Iterator[str]:

@@ -277,9 +277,9 @@ def _import(api: Api, args: argparse.Namespace) -> int:
     return NOT_DONE if counts["refused"] else DONE
 
 
-def _outcome(found: Found) -> str:
-    lines = [f"{_SIGNS[found['outcome']]} {found['id']} {found.get('reason', '')}".rstrip()]
-    for change in found.get("changes", ()):
+def _outcome(result: Found) -> str:
+    lines = [f"{_SIGNS[result['outcome']]} {result['id']} {result.get('reason', '')}".rstrip()]
+    for change in result.get("changes", ()):
         before, after = (_quote(change[side]) for side in ("before", "after"))
         lines.append(f"    {change['fact']}: {before} -> {after}")
     return "\n".join(lines)

@@ -63,7 +63,7 @@ def _list(site: Accounts, args: argparse.Namespace) -> None:
         keys += page.data
         place = page.next
     if args.json:
-        show_json([{name: _time(value) if name in _TIMES else value for name, value in each.items()} for each in keys])
+        show_json([{name: _time(value) if name in _TIMES else value for name, value in key.items()} for key in keys])
     else:
         print_line(table(_HEADER, map(_row, keys)) if keys else "no keys")
 

@@ -147,11 +147,11 @@ def _add_exchange(importing: argparse.ArgumentParser, exporting: argparse.Argume
 def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     query = {"at": args.at and _start(args.at, "--at", zone), "limit": _PAGE}
     page = _request(api, "GET", f"{PREFIX}/on-call", query=query)
-    found = page["data"]
+    duties = page["data"]
     for start in range(_PAGE, page["total"], _PAGE):
-        found += _request(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
-    rows = [_duty(each, zone) for each in found]
-    _show(args, found, ("ROTA", "FIRST", "SECOND", "UNTIL", "THEN", "NEXT GAP"), rows, "there is no rota")
+        duties += _request(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
+    rows = [_duty(duty, zone) for duty in duties]
+    _show(args, duties, ("ROTA", "FIRST", "SECOND", "UNTIL", "THEN", "NEXT GAP"), rows, "there is no rota")
     # A web server of an earlier release does not have this endpoint.
     if not args.json and (response := api.call("GET", f"{PREFIX}/inactive-contacts")).good:
         for contact in msgspec.convert(response.json()["data"], list[InactiveContact]):
@@ -178,12 +178,12 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     shifts = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
     rows = [
         (
-            times.format_period(each["start"], each["stop"], zone),
-            next(iter(each["names"]), _NOBODY),
-            next(iter(each["names"][1:]), "-"),
-            each["reason"],
+            times.format_period(shift["start"], shift["stop"], zone),
+            next(iter(shift["names"]), _NOBODY),
+            next(iter(shift["names"][1:]), "-"),
+            shift["reason"],
         )
-        for each in shifts
+        for shift in shifts
     ]
     return _show(args, shifts, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
 
@@ -204,14 +204,19 @@ def _print_warnings(items: Sequence[Found]) -> None:
 def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(moment or 0, zone).isoformat() for moment in _period(args, zone))
     body = {name: getattr(args, name) for name in ("contact", "replacement", "dry_run")}
-    found = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
-    _print_warnings(found)
+    created = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
+    _print_warnings(created)
     nobody = f"{_NOBODY}: there is no second on call"
     rows = [
-        (each["rota"], each["place"], times.format_period(each["start"], each["stop"], zone), each["name"] or nobody)
-        for each in found
+        (
+            override["rota"],
+            override["place"],
+            times.format_period(override["start"], override["stop"], zone),
+            override["name"] or nobody,
+        )
+        for override in created
     ]
-    _show(args, found, ("ROTA", "PLACE", "WHEN", "STANDS IN"), rows, f"{args.contact} has no shift in this period")
+    _show(args, created, ("ROTA", "PLACE", "WHEN", "STANDS IN"), rows, f"{args.contact} has no shift in this period")
     if not args.json:
         print_line("nothing is saved" if args.dry_run else "the absence is saved")
     return DONE
@@ -249,9 +254,15 @@ def _remove_absence(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
 def _replace_contact(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     path = f"{PREFIX}/contacts/{quote(args.contact, safe='')}/references"
     body = {"replacement": args.replacement} if args.replacement else None
-    found = _request(api, "PUT" if body else "GET", path, body)["data"]
-    _show(args, found, ("KIND", "ID"), [(each["kind"], each["id"]) for each in found], f"nothing names {args.contact}")
-    if found and not args.json:
+    references = _request(api, "PUT" if body else "GET", path, body)["data"]
+    _show(
+        args,
+        references,
+        ("KIND", "ID"),
+        [(reference["kind"], reference["id"]) for reference in references],
+        f"nothing names {args.contact}",
+    )
+    if references and not args.json:
         print_line(f"these now name {args.replacement}" if body else "nothing is changed: add --with CONTACT")
     return DONE
 
@@ -270,15 +281,19 @@ def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     return _show_overrides(api, args, _request(api, "GET", _path(args, "overrides"))["data"], zone=zone)
 
 
-def _show_overrides(api: Api, args: argparse.Namespace, found: Sequence[Found], *, zone: ZoneInfo) -> int:
-    def row(each: Found) -> tuple[object, ...]:
-        start, stop = (datetime.fromisoformat(each[name]).timestamp() for name in ("start", "stop"))
-        by = each.get("by", "") + " (imported)" * each.get("imported", False) + " (absence)" * ("absence" in each)
-        return each["id"], each["contact"], each.get("place", 1), times.format_period(start, stop, zone), by
+def _show_overrides(api: Api, args: argparse.Namespace, overrides: Sequence[Found], *, zone: ZoneInfo) -> int:
+    def row(override: Found) -> tuple[object, ...]:
+        start, stop = (datetime.fromisoformat(override[name]).timestamp() for name in ("start", "stop"))
+        by = (
+            override.get("by", "")
+            + " (imported)" * override.get("imported", False)
+            + " (absence)" * ("absence" in override)
+        )
+        return override["id"], override["contact"], override.get("place", 1), times.format_period(start, stop, zone), by
 
     header = ("ID", "CONTACT", "PLACE", "WHEN", "BY")
-    named = map(DisplayNames(api).replace_ids, found)
-    return _show(args, found, header, list(map(row, named)), f"{args.rota} has no overrides")
+    named = map(DisplayNames(api).replace_ids, overrides)
+    return _show(args, overrides, header, list(map(row, named)), f"{args.rota} has no overrides")
 
 
 def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
@@ -292,12 +307,12 @@ def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     body |= {"names": dict(map(_alias, args.name)), "content": read_text(args.file), "timezone": args.zone or ""}
     results = _request(api, "POST", _CALENDAR, body)["data"]
     fields = ("summary", "outcome", "contact", "shifts", "reason")
-    rows = [[each.get(name, "") for name in fields] for each in results]
+    rows = [[result.get(name, "") for name in fields] for result in results]
     _show(args, results, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
-    shifts = sum(each.get("shifts", 0) for each in results)
+    shifts = sum(result.get("shifts", 0) for result in results)
     if not args.json:
         print_line(f"shifts saved: {shifts}" if shifts and not args.dry_run else "nothing is saved")
-    return DONE if shifts and all(each["outcome"] != "refused" for each in results) else NOT_DONE
+    return DONE if shifts and all(result["outcome"] != "refused" for result in results) else NOT_DONE
 
 
 def _alias(text: str) -> tuple[str, str]:
@@ -337,10 +352,10 @@ def _period(args: argparse.Namespace, zone: ZoneInfo) -> tuple[int, int | None]:
 
 
 def _show(
-    args: argparse.Namespace, found: object, header: Sequence[str], rows: Sequence[Sequence[object]], empty: str
+    args: argparse.Namespace, payload: object, header: Sequence[str], rows: Sequence[Sequence[object]], empty: str
 ) -> int:
     if args.json:
-        show_json(found)
+        show_json(payload)
     else:
         # Names and titles are untrusted, so remove terminal control characters.
         plain = [

@@ -54,7 +54,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     return DONE
 
 
-def _paragraphs(found: Mapping[str, Any], now: float) -> Iterator[str]:
+def _paragraphs(overview: Mapping[str, Any], now: float) -> Iterator[str]:
     rows = [
         (
             STATES[problem["state"]],
@@ -63,14 +63,14 @@ def _paragraphs(found: Mapping[str, Any], now: float) -> Iterator[str]:
             text_of(max(0, now - problem["since"])),
             problem["output"],
         )
-        for problem in found["problems"]
+        for problem in overview["problems"]
     ]
     yield table(("STATE", "CAUSE", "UNHANDLED", "FOR", "OUTPUT"), rows) if rows else "no unhandled problem"
     if len(rows) == _MAX_PROBLEMS:
         yield f"these are the worst {_MAX_PROBLEMS}; for all, run: canopsis alarms unhandled:yes"
-    if duties := found.get("on_call"):
+    if duties := overview.get("on_call"):
         yield table(("ROTA", "ON CALL"), ((x["rota"], x["first"]["name"] if x["first"] else "nobody") for x in duties))
-    if windows := found.get("maintenance"):
+    if windows := overview.get("maintenance"):
         yield "in maintenance: " + ", ".join(window.get("reason") or window["id"] for window in windows)
-    if left := [text for done in found.get("setup", ()) for step, text in _STEPS.items() if not done[step]]:
+    if left := [text for done in overview.get("setup", ()) for step, text in _STEPS.items() if not done[step]]:
         yield f"left to set up (in the console: Settings > Set-up): {', '.join(left)}"

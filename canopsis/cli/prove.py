@@ -55,16 +55,16 @@ def main(argv: Sequence[str] | None = None) -> int:
     show = print_progress if args.json else print_line
     try:
         prefix = Prefix.find() if args.command_strike else own_prefix()
-        options, site, found = _options(args), _site(prefix, args), _strikes(prefix, args)
+        options, site, strikes = _options(args), _site(prefix, args), _strikes(prefix, args)
         _require_healthy(site)
-        show(describe_plan(options, found, settings_of(prefix, args.url)))
+        show(describe_plan(options, strikes, settings_of(prefix, args.url)))
         _confirm(args.yes)
     except CanopsisError as error:
         print_error(str(error))
         return USAGE
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    return prove(Proof(site, found, options, print_progress if sys.stderr.isatty() else _discard), options, args.json)
+    return prove(Proof(site, strikes, options, print_progress if sys.stderr.isatty() else _discard), options, args.json)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -138,9 +138,9 @@ def settings_of(prefix: Prefix, urls: Sequence[str]) -> list[ClientSettings]:
 
 
 def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
-    found = settings_of(prefix, args.url)
+    api_settings = settings_of(prefix, args.url)
     return Site(
-        lambda: [Api(each) for each in found],
+        lambda: [Api(settings) for settings in api_settings],
         lambda: [problem.text() for problem in collect_report(prefix).problems if problem.is_fault],
         delays_of(prefix, args.patience),
     )
@@ -184,7 +184,7 @@ def _require_healthy(site: Site) -> None:
         raise SiteError("\n  ".join(("the site is not healthy, nothing was done:", *problems)))
 
 
-def describe_plan(options: Options, found: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
+def describe_plan(options: Options, strikes: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
     """Describe the planned fault-injection run, for the confirmation prompt."""
     left = "left as they are" if options.keep else "brought back to OK: the site resolves them after its delay"
     return "\n".join(
@@ -192,7 +192,7 @@ def describe_plan(options: Options, found: Sequence[Strike], apis: Sequence[Clie
             f"canopsis prove on {', '.join(url for api in apis for url in api.urls)}, seed {options.seed}",
             f"  sends {options.rounds} rounds of {options.events} events, about {options.rate:g} per second, "
             f"for test entities (connector {plan.CONNECTOR}, component {options.name}-…)",
-            f"  injects these faults, first in order, then at random: {', '.join(s.name for s in found)}",
+            f"  injects these faults, first in order, then at random: {', '.join(s.name for s in strikes)}",
             "  interrupts the site repeatedly: sources that do not retry will lose events",
             f"  its alarms are {left}; the usual retention applies to its events and alarms",
         )

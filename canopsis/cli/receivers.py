@@ -51,10 +51,10 @@ def _test(api: Api, args: argparse.Namespace) -> int:
     return DONE if is_sent else NOT_DONE
 
 
-def _result(found: Mapping[str, Any], path: str) -> str:
-    state, reason = found["state"], found.get("reason")
+def _result(outcome: Mapping[str, Any], path: str) -> str:
+    state, reason = outcome["state"], outcome.get("reason")
     if state == "sent":
-        return f"sent: {found['receipt']}"
+        return f"sent: {outcome['receipt']}"
     if state == "failed":
         return f"failed: {reason}"
     follow = f"follow it with: canopsis api GET {path}"

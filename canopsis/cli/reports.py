@@ -72,7 +72,9 @@ def _show(api: Api, args: argparse.Namespace) -> int:
         msgspec.convert(people, list[Workload]),
         translate(ENGLISH, args.language),
     )
-    sections = [f"{each.title}\n{table(each.header, each.rows)}" for each in document.tables]
+    sections = [
+        f"{report_table.title}\n{table(report_table.header, report_table.rows)}" for report_table in document.tables
+    ]
     print_line("\n\n".join([document.summary(), *sections, document.words["definitions"]]))
     return DONE
 

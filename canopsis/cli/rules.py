@@ -248,7 +248,9 @@ def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
         return DONE
     told = msgspec.convert(results, list[RuleDryRun])
     for alarm_id, given in named.items():
-        print_line(ExplanationFormatter(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
+        print_line(
+            ExplanationFormatter(now).trial(given, [dry_run for dry_run in told if dry_run.alarm_id == alarm_id])
+        )
     return DONE
 
 
@@ -276,13 +278,13 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     return DONE
 
 
-def _dry_run_lines(found: Mapping[str, Any]) -> Iterator[str]:
-    event = found["event"]
-    reason = f": {found['reason']}" if found.get("reason") else ""
-    yield f"{event.get('entity_id', '')}  {found['outcome']}{reason}"
-    if not found["trail"]:
+def _dry_run_lines(dry_run: Mapping[str, Any]) -> Iterator[str]:
+    event = dry_run["event"]
+    reason = f": {dry_run['reason']}" if dry_run.get("reason") else ""
+    yield f"{event.get('entity_id', '')}  {dry_run['outcome']}{reason}"
+    if not dry_run["trail"]:
         yield "  no rule matches"
-    for step in found["trail"]:
+    for step in dry_run["trail"]:
         failure = f"  failed: {step['failure']}" if step.get("failure") else ""
         yield f"  {step['rule']} ({step['type']}): {step['outcome']}{failure}"
         for name, change in step.get("changes", {}).items():

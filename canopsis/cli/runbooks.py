@@ -111,11 +111,11 @@ def _describe_run(run: Run) -> str:
 
 def _show_steps(api: Api, args: argparse.Namespace) -> int:
     runbooks, lines = _read_runbooks(api, id_of(api, args.alarm)), []
-    for each in runbooks:
-        lines.append(f"{each['name']} ({each['id']})")
-        steps = msgspec.convert(each["steps"], list[RunStep])
+    for runbook in runbooks:
+        lines.append(f"{runbook['name']} ({runbook['id']})")
+        steps = msgspec.convert(runbook["steps"], list[RunStep])
         lines += [_describe_step(number, step) for number, step in enumerate(steps, 1)]
-        for label, run in (("automatic run", each["automatic_run"]), ("run", each["run"])):
+        for label, run in (("automatic run", runbook["automatic_run"]), ("run", runbook["run"])):
             if run:
                 lines.append(f"  {label} {run['_id']}: {run['state']}")
     return _print(args, runbooks, "\n".join(lines) or "No runbook matches this alarm.")
@@ -170,7 +170,7 @@ def _list_runs(api: Api, args: argparse.Namespace) -> int:
     query = {name: value for name in ("state", "runbook") if (value := getattr(args, name))}
     runs, zone, rows = api.data("GET", f"{PREFIX}/runs", query=query), times.zone_named(None), []
     names = DisplayNames(api)
-    for run in msgspec.convert([names.replace_ids(each) for each in runs], list[Run]):
+    for run in msgspec.convert([names.replace_ids(document) for document in runs], list[Run]):
         created = f"{datetime.fromtimestamp(run.created, zone):%Y-%m-%d %H:%M}"
         rows.append((created, run.id, run.name, entity_label(run.entity_id), run.author, run.state, run.step.reason))
     return _print(args, runs, table(("TIME", "RUN", "RUNBOOK", "ALARM", "BY", "STATE", "REASON"), rows))

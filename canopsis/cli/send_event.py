@@ -109,9 +109,9 @@ def _events(args: argparse.Namespace) -> Iterator[ParsedEvent]:
     if args.component and not args.file:
         yield defaults
         return
-    for found in _read(args):
+    for item in _read(args):
         # An event's own fields override the flags, which are defaults for all events.
-        yield found if isinstance(found, UnreadableLine) else defaults | found
+        yield item if isinstance(item, UnreadableLine) else defaults | item
 
 
 def _read(args: argparse.Namespace) -> Iterator[ParsedEvent]:
@@ -127,10 +127,10 @@ def _send(sender: Sender | Spool, events: Iterable[ParsedEvent], args: argparse.
     counts = {"accepted": 0, "refused": 0, "spooled": 0}
     all_accepted = True
     for chunk in chunks(enumerate(events), args.batch):
-        sendable = [found for _, found in chunk if not isinstance(found, UnreadableLine)]
+        sendable = [item for _, item in chunk if not isinstance(item, UnreadableLine)]
         results = iter(sender.send(sendable) if sendable else ())
-        for index, found in chunk:
-            outcome = _unreadable_result(found) if isinstance(found, UnreadableLine) else _result(next(results))
+        for index, parsed in chunk:
+            outcome = _unreadable_result(parsed) if isinstance(parsed, UnreadableLine) else _result(next(results))
             counts[outcome["status"]] += 1
             all_accepted = all_accepted and not outcome["error"]
             _show(index, outcome, args)
@@ -141,8 +141,8 @@ def _send(sender: Sender | Spool, events: Iterable[ParsedEvent], args: argparse.
     return all_accepted
 
 
-def _unreadable_result(found: UnreadableLine) -> dict[str, Any]:
-    error = f"line {found.line}: {found.reason}"
+def _unreadable_result(line: UnreadableLine) -> dict[str, Any]:
+    error = f"line {line.line}: {line.reason}"
     return {"status": "refused", "event_id": "", "error": error, "field": "", "warnings": []}
 
 

@@ -64,7 +64,7 @@ def collect_report(prefix: Prefix) -> HealthReport:
     problems += api_problems
     if status is not None:
         problems += health.site_problems(status)
-    if any(each.program == "rabbitmq-server" and each.ok for each in statuses):
+    if any(program_status.program == "rabbitmq-server" and program_status.ok for program_status in statuses):
         problems += [*_stuck_queues(prefix), *broker_cluster.problems(prefix, statuses)]
     if any(problem.is_fault for problem in problems):
         problems += _log_problems(prefix, statuses, status)
@@ -132,10 +132,12 @@ def _stuck_queues(prefix: Prefix) -> list[Problem]:
         return [Problem("degraded", "rabbitmq-server", str(error))]
 
 
-def _log_problems(prefix: Prefix, found: Sequence[services.ProgramState], status: Facts | None) -> Iterator[Problem]:
+def _log_problems(
+    prefix: Prefix, program_states: Sequence[services.ProgramState], status: Facts | None
+) -> Iterator[Problem]:
     """Yield the last log line of each failing program, which often names the cause. Skip INFO and DEBUG lines."""
     files = programs.read_all(prefix)
-    for name in health.failing_programs(found, status, socket.gethostname()):
+    for name in health.failing_programs(program_states, status, socket.gethostname()):
         log = Path(files[name].log) if name in files and files[name].log else None
         lines = services.tail(log, 1) if log is not None and log.is_file() else []
         if lines and not _ROUTINE_LOG_LINE.search(lines[-1]):

@@ -127,10 +127,10 @@ def _updates(api: Api, args: argparse.Namespace) -> int:
         return DONE
     rows = [
         (
-            f"{datetime.fromtimestamp(each['created'], zone):%Y-%m-%d %H:%M}",
-            *(" ".join(each[name].split()) for name in ("_id", "incident", "phase", "title", "message")),
+            f"{datetime.fromtimestamp(update['created'], zone):%Y-%m-%d %H:%M}",
+            *(" ".join(update[name].split()) for name in ("_id", "incident", "phase", "title", "message")),
         )
-        for each in updates
+        for update in updates
     ]
     print_line(table(("TIME", "UPDATE", "INCIDENT", "PHASE", "TITLE", "MESSAGE"), rows))
     return DONE
@@ -148,8 +148,14 @@ def _subscribers(api: Api, args: argparse.Namespace) -> int:
         show_json(subscribers)
         return DONE
     rows = [
-        (each["address"], each["state"], ", ".join(each["services"]) or "all", str(each["queued"]), each["error"])
-        for each in subscribers
+        (
+            subscriber["address"],
+            subscriber["state"],
+            ", ".join(subscriber["services"]) or "all",
+            str(subscriber["queued"]),
+            subscriber["error"],
+        )
+        for subscriber in subscribers
     ]
     print_line(table(("ADDRESS", "STATE", "SERVICES", "QUEUED", "ERROR"), rows))
     return DONE

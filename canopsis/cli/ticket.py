@@ -67,11 +67,11 @@ def _wait_for_attempt(api: Api, accepted: Mapping[str, Any], args: argparse.Name
     return attempts[0] if wait.until(has_result, args.wait) else None
 
 
-def _result(found: Mapping[str, Any] | None) -> str:
-    if found is None:
+def _result(delivery: Mapping[str, Any] | None) -> str:
+    if delivery is None:
         return "queued; the alarm's notifications will show the result"
-    if found["state"] == "waiting":
-        return f"{found['reason']}; it is tried again"
-    if found["state"] == "failed":
-        return f"{found['reason']}; to try again: canopsis api POST {PREFIX}/notifications/{found['_id']}/retry"
-    return str(found.get("receipt") or "part of a digest")
+    if delivery["state"] == "waiting":
+        return f"{delivery['reason']}; it is tried again"
+    if delivery["state"] == "failed":
+        return f"{delivery['reason']}; to try again: canopsis api POST {PREFIX}/notifications/{delivery['_id']}/retry"
+    return str(delivery.get("receipt") or "part of a digest")

@@ -85,8 +85,8 @@ def _missing_engines(chain: Sequence[Link]) -> Iterator[ChainFault]:
     for link in chain:
         for target in link.next:
             if target not in names:
-                found = f"{link.name} is followed by {target}, which does not exist"
-                yield ChainFault(link.name, "next", found, nearest(target, names))
+                fault = f"{link.name} is followed by {target}, which does not exist"
+                yield ChainFault(link.name, "next", fault, nearest(target, names))
 
 
 def _cycles(chain: Sequence[Link]) -> Iterator[ChainFault]:
@@ -103,5 +103,5 @@ def _instance_mismatches(chain: Sequence[Link]) -> Iterator[ChainFault]:
         own = counts.setdefault(link.process, {link.instances})
         if link.instances not in own:
             own.add(link.instances)
-            found = f"instances of process {link.process}: {' and '.join(map(str, sorted(own)))}"
-            yield ChainFault(link.name, "instances", found, "the same number for each of its engines")
+            fault = f"instances of process {link.process}: {' and '.join(map(str, sorted(own)))}"
+            yield ChainFault(link.name, "instances", fault, "the same number for each of its engines")

@@ -365,9 +365,9 @@ def inactive_contact_warning(contact: InactiveContact) -> Problem:
     return Problem("warning", f"contact {contact.name}", what, todo)
 
 
-def worst(found: Sequence[Problem]) -> str:
+def worst(problems: Sequence[Problem]) -> str:
     """Return the overall health of a site: "well", "starting", "degraded" or "down"."""
-    return min((problem.severity for problem in found if problem.is_fault), key=SEVERITIES.index, default="well")
+    return min((problem.severity for problem in problems if problem.is_fault), key=SEVERITIES.index, default="well")
 
 
 def _of_servers(servers: Sequence[Server]) -> Iterator[Problem]:

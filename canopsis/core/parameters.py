@@ -156,7 +156,7 @@ def several(description: str, values: Sequence[str | int], names: Iterable[str] 
     def read(value: str, _now: float) -> list[str | int]:
         return [_pick(known, item.strip()) for item in value.split(",")]
 
-    shown = [f"{each} {name}".strip() for each, name in zip_longest(known, names, fillvalue="")]
+    shown = [f"{number} {name}".strip() for number, name in zip_longest(known, names, fillvalue="")]
     return Parameter(description, ", ".join(shown) + "; several with commas", read, schema, many=True)
 
 

@@ -45,8 +45,8 @@ def prepare(*types: type[msgspec.Struct]) -> None:
     msgspec 0.22 builds it on first use without a lock, so a second thread can read it half built and crash with
     SIGSEGV.
     """
-    for each in types:
-        msgspec.json.Decoder(each)
+    for candidate_type in types:
+        msgspec.json.Decoder(candidate_type)
 
 
 def convert_leniently(document: object, struct: type[S]) -> S:
@@ -76,18 +76,22 @@ def _coerce_strings(value: object, types: Sequence[inspect.Type], read: _TextRea
         return value
     if isinstance(value, Mapping):
         return {
-            name: _coerce_strings(inner, [found for each in types for found in _field(each, name)], read)
+            name: _coerce_strings(
+                inner, [field_type for candidate_type in types for field_type in _field(candidate_type, name)], read
+            )
             for name, inner in value.items()
         }
     if isinstance(value, list):
-        item_types = [found for each in types for found in _item(each)]
+        item_types = [item_type for candidate_type in types for item_type in _item(candidate_type)]
         return [_coerce_strings(item, item_types, read) for item in value]
     if isinstance(value, int | float) and any(isinstance(wanted, inspect.DateTimeType) for wanted in types):
         return as_iso(value)
-    is_text_for_another_type = isinstance(value, str) and not any(isinstance(each, inspect.StrType) for each in types)
+    is_text_for_another_type = isinstance(value, str) and not any(
+        isinstance(candidate_type, inspect.StrType) for candidate_type in types
+    )
     is_whole_float = isinstance(value, float) and value.is_integer()
     if is_text_for_another_type or is_whole_float:
-        readings = (read(str(value), each) for each in types)
+        readings = (read(str(value), candidate_type) for candidate_type in types)
         return next((reading for reading in readings if reading is not None), value)
     return value
 

@@ -145,7 +145,7 @@ def _check_site(db: Store, record: DemoRecord, *, mix: bool) -> None:
 
 def _rules_that_would_notify(db: Store, now: float) -> list[str]:
     stored = rules.of_kind(db, notification_rule.KIND.name, now).values()
-    enabled = build_rule_set(notification_rule.KIND, [rules.without_metadata(each) for each in stored], {})
+    enabled = build_rule_set(notification_rule.KIND, [rules.without_metadata(document) for document in stored], {})
     alarms: Iterable[Alarm] = (
         story.alarm_of(host, [host.check(service, state, timestamp=now)])
         for host, service in company.CHECKS

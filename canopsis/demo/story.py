@@ -67,7 +67,9 @@ def _past_storms(now: float) -> Iterator[Alarm]:
 
 def _overlaps(alarm: Alarm, others: list[Alarm]) -> bool:
     same_check = (other for other in others if other.entity_id == alarm.entity_id)
-    return any(each.created <= (alarm.resolved or 0) and alarm.created <= (each.resolved or 0) for each in same_check)
+    return any(
+        other.created <= (alarm.resolved or 0) and alarm.created <= (other.resolved or 0) for other in same_check
+    )
 
 
 def _habits(now: float) -> Iterator[Alarm]:
@@ -159,7 +161,7 @@ def past_metrics(now: float) -> dict[tuple[str, str, str], list[tuple[int, float
             values = [level * (1.4 - math.cos(at % DAY / DAY * math.tau)) + random.random() / 3 for at in times]
             series[entity_id, "load", ""] = [(at * 1000, round(x, 2)) for at, x in zip(times, values, strict=True)]
         elif service is company.DISK:
-            state = next((state for name, each, state, _ in _TODAY if (name, each) == (host.name, service)), 0)
+            state = next((state for name, resource, state, _ in _TODAY if (name, resource) == (host.name, service)), 0)
             full = (61, 87, 96)[state]
             series[entity_id, "used", "%"] = [(at * 1000, round(full - level * (now - at) / DAY, 1)) for at in times]
     return series

@@ -95,9 +95,9 @@ def _metadata(repository: str | None) -> dict[str, object]:
 
 
 def _files(path: Path) -> Iterator[Path]:
-    for found in [path] if path.is_file() else path.rglob("*"):
-        if found.is_file() and "__pycache__" not in found.parts:
-            yield found
+    for file_path in [path] if path.is_file() else path.rglob("*"):
+        if file_path.is_file() and "__pycache__" not in file_path.parts:
+            yield file_path
 
 
 def _copy(source: Path, target: Path) -> None:

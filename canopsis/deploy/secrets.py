@@ -64,7 +64,8 @@ class Inventory:
             raise SiteError(f"{path} has no host: add yours under its groups")
         known = data["_meta"]["hostvars"]
         return cls(
-            {host: known.get(host, {}) for host in hosts}, {host: frozenset(found) for host, found in hosts.items()}
+            {host: known.get(host, {}) for host in hosts},
+            {host: frozenset(variable_names) for host, variable_names in hosts.items()},
         )
 
     def hosts(self) -> list[str]:
@@ -89,11 +90,11 @@ class Specs:
         )
         options = {role: data[role]["entry_points"]["main"]["options"] for role in roles}
         secrets = {
-            role: frozenset(name for name, option in found.items() if _is_secret(option))
+            role: frozenset(name for name, option in role_options.items() if _is_secret(option))
             - defaults_of(home / "roles" / role)
-            for role, found in options.items()
+            for role, role_options in options.items()
         }
-        return cls(secrets, frozenset(name for found in options.values() for name in found))
+        return cls(secrets, frozenset(name for role_options in options.values() for name in role_options))
 
 
 def _is_secret(option: Mapping[str, object]) -> bool:

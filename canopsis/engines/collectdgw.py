@@ -44,10 +44,10 @@ class CollectdGateway(Engine):
         effects = Effects()
         for raw in batch.raw:
             now = ctx.now if raw.received is None else raw.received
-            found = map_message(raw.body, now, self._types, self._counters)
-            effects.incoming += len(found)
-            for index, mapped in enumerate(found):
-                _add_to_effects(raw, index, mapped, len(found) == 1, effects)
+            conversion = map_message(raw.body, now, self._types, self._counters)
+            effects.incoming += len(conversion)
+            for index, mapped in enumerate(conversion):
+                _add_to_effects(raw, index, mapped, len(conversion) == 1, effects)
         return effects
 
     def _expire(self, now: float) -> None:

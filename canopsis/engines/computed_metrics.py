@@ -49,7 +49,7 @@ class ComputedMetrics(Engine):
         # A check that is still queued may yet open the alarm. This event follows it, and resolves that.
         events: list[Event] = [internal_event(EntityDeleted, SOURCE | {"resource": name}, now) for name in deleted]
         deadline = monotonic() + RUN_SECONDS
-        for name in sorted(definitions, key=lambda each: last[each].at if each in last else -inf):
+        for name in sorted(definitions, key=lambda metric: last[metric].at if metric in last else -inf):
             metric = definitions[name]
             every = seconds_of(metric.every, "every")
             # Intervals are aligned to the clock, so that the delay of a run does not add up.

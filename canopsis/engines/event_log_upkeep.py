@@ -29,25 +29,27 @@ def merge(now: float, ctx: Context, failed: FailedItems) -> Effects:
     """
     before = segments.position((now - QUIET_SECONDS) // segments.HOUR * segments.HOUR)
     done = ctx.ask(event_log.progress, MERGED).segment
-    found = ctx.ask(event_log.segments_after, done, before, SEGMENTS_AT_ONCE)
-    if not found:
+    later_segments = ctx.ask(event_log.segments_after, done, before, SEGMENTS_AT_ONCE)
+    if not later_segments:
         return Effects()
     hourly = ctx.ask(event_log.progress, HOURLY).segment
     merges: list[Operation] = []
-    for run in (run for run in _runs(found) if len(run) > 1):
+    for run in (run for run in _runs(later_segments) if len(run) > 1):
         ids = tuple(part["_id"] for part in run)
         if merged := failed.attempt(
             f"segments {ids[0]} to {ids[-1]}", segments.merge_documents, run, values=ids[-1] > hourly
         ):
             merges.append(Merge(ids, merged))
-    reached = event_log.note(MERGED, Progress(found[-1]["_id"]))
-    return Effects(write={event_log.COLLECTION: merges, PROGRESS: [reached]}, more=len(found) == SEGMENTS_AT_ONCE)
+    reached = event_log.note(MERGED, Progress(later_segments[-1]["_id"]))
+    return Effects(
+        write={event_log.COLLECTION: merges, PROGRESS: [reached]}, more=len(later_segments) == SEGMENTS_AT_ONCE
+    )
 
 
-def _runs(found: Sequence[Document]) -> Iterator[list[Document]]:
+def _runs(documents: Sequence[Document]) -> Iterator[list[Document]]:
     """Yield groups of adjacent event log documents to merge. Each group is within one hour and the size limits."""
     run: list[Document] = []
-    for segment in found:
+    for segment in documents:
         if run and not _fits(run, segment):
             yield run
             run = []
@@ -67,10 +69,10 @@ def move(ctx: Context) -> Effects:
     effects = Effects()
     raw = ctx.ask(legacy_log.raw_metrics, MOVED_AT_ONCE)
     if raw:
-        readable = [each for each in raw if legacy_log.is_readable(each)]
-        effects.dead += [_dead(each, "it fits no hourly document") for each in raw if each not in readable]
-        hourly = [write for each in readable for write in _hours_of(each)]
-        effects.write |= {metrics.HOURLY: hourly, legacy_log.METRICS: [Delete(each["_id"]) for each in raw]}
+        readable = [document for document in raw if legacy_log.is_readable(document)]
+        effects.dead += [_dead(document, "it fits no hourly document") for document in raw if document not in readable]
+        hourly = [write for document in readable for write in _hours_of(document)]
+        effects.write |= {metrics.HOURLY: hourly, legacy_log.METRICS: [Delete(document["_id"]) for document in raw]}
     documents = ctx.ask(legacy_log.newest_events, MOVED_AT_ONCE)
     if documents:
         _move_events(documents, effects, ctx)
@@ -94,4 +96,4 @@ def _move_events(documents: Sequence[Document], effects: Effects, ctx: Context) 
     read, unreadable = legacy_log.read(new)
     effects.write[event_log.COLLECTION] = [*legacy_log.inserts(read)]
     effects.write[legacy_log.EVENTS] = [Delete(document["_id"]) for document in documents]
-    effects.dead += [_dead(each, why) for each, why in unreadable]
+    effects.dead += [_dead(document, why) for document, why in unreadable]

@@ -124,11 +124,11 @@ class _Compaction:
         )
 
     def _read(self, reached: Progress, before: int, ctx: Context) -> None:
-        found = ctx.ask(event_log.values_after, reached.segment, before, SEGMENTS_AT_ONCE)
+        segment_values = ctx.ask(event_log.values_after, reached.segment, before, SEGMENTS_AT_ONCE)
         self._end_segment = reached.segment
         by_entity: dict[str, list[bytes]] = {}
         size = 0
-        for segment in found:
+        for segment in segment_values:
             if size > BYTES_AT_ONCE:
                 break
             values = self._failed.attempt(f"metrics of segment {segment['_id']}", segments.packed_values, segment)

@@ -156,7 +156,7 @@ class SafetyCheck:
             unexamined.difference_update(some_ids)
             return entries
 
-        entries = [each for part in self._failed.attempt_batch("alarm", alarm_ids, examine) for each in part]
+        entries = [entry for part in self._failed.attempt_batch("alarm", alarm_ids, examine) for entry in part]
         for alarm in (entry for entry in in_doubt if entry.alarm_id in unexamined):
             item = f"notifications of {alarm.entity_id}"
             delivered_at = self._failed.attempt(item, ctx.ask, safety_check.read_last_deliveries, [alarm.entity_id])
@@ -295,9 +295,9 @@ def _describe_summary(overdue: Sequence[StoredAlarm], now: float) -> tuple[str, 
     what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical {noun}"
     headline = f"Nobody was notified of {what}"
     lines = [f"{headline}, although a page was due."]
-    for each in oldest_first[:MAX_NAMED]:
-        name = f"{each.name} ({each.output})" if each.output else each.name
-        lines.append(f"- {name}, critical for {(now - each.critical_since) // 60:.0f} min. {each.diagnosis.text}")
+    for missed in oldest_first[:MAX_NAMED]:
+        name = f"{missed.name} ({missed.output})" if missed.output else missed.name
+        lines.append(f"- {name}, critical for {(now - missed.critical_since) // 60:.0f} min. {missed.diagnosis.text}")
     if len(overdue) > MAX_NAMED:
         lines.append(f"- and {len(overdue) - MAX_NAMED} more")
     lines.append("Find somebody to handle this. Then run canopsis safety-check and canopsis doctor.")

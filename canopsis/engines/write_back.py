@@ -105,8 +105,8 @@ def _due_periods(
             for period in takewhile(lambda period: period.start <= now + LEAD_SECONDS, window.schedule.periods(now)):
                 start = int(max(period.start, 0))
                 stop = int(min(period.stop, start + MAX_LENGTH))
-                for each in rules:
-                    yield PeriodKey(each.id, window.rule.id, start), _DuePeriod(each, window.rule, stop)
+                for rule in rules:
+                    yield PeriodKey(rule.id, window.rule.id, start), _DuePeriod(rule, window.rule, stop)
 
 
 def _can_be_sent(window: MaintenanceWindow) -> bool:
@@ -128,16 +128,16 @@ def _downtime_of(db: Store, key: PeriodKey, period: _DuePeriod) -> RemoteDowntim
         return set(coverage.matching_entities(db, {"$and": [pattern, period.rule.selector()]}, deadline))
 
     try:
-        found = search(window.selector())
-        hosts = {name for kind, name, _ in map(names_in, found) if kind == "component"}
-        uncovered = search({"component": {"$in": sorted(hosts)}}) - found if hosts else set()
+        matching_ids = search(window.selector())
+        hosts = {name for kind, name, _ in map(names_in, matching_ids) if kind == "component"}
+        uncovered = search({"component": {"$in": sorted(hosts)}}) - matching_ids if hosts else set()
     except TimeoutError:
         _LOG.warning("the window %s is not written back: finding its entities takes too long", window.id)
         return None
     # Some tools report a host only once it has a problem.
-    found.update(coverage.unknown_ids(db, [id_of(name) for name in window.hosts]))
-    entities = sorted(each for each in found if names_in(each)[0] != "connector")
-    partly_covered = {id_of(names_in(each)[1]) for each in uncovered}
+    matching_ids.update(coverage.unknown_ids(db, [id_of(name) for name in window.hosts]))
+    entities = sorted(entity_id for entity_id in matching_ids if names_in(entity_id)[0] != "connector")
+    partly_covered = {id_of(names_in(entity_id)[1]) for entity_id in uncovered}
     without_services = (set(window.entities) | partly_covered) - set(map(id_of, window.hosts))
     return RemoteDowntime(
         window=window.id,

@@ -42,7 +42,7 @@ def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Loc
     ``default_kind`` applies to items without a ``kind`` field.
     """
     files = [file for name in names for file in _files(name)]
-    return [each for file in files for each in items_of(file, documents_of(file, read_lines(file)), default_kind)]
+    return [item for file in files for item in items_of(file, documents_of(file, read_lines(file)), default_kind)]
 
 
 def items_of(file: str, documents: Iterable[object], default_kind: str = DEFAULT_KIND) -> list[Located]:
@@ -69,9 +69,9 @@ def _files(name: str) -> Iterator[str]:
     except OSError as error:
         raise _unreadable(name, error) from None
     # Skip hidden files such as .gitlab-ci.yml, which belong to other tools.
-    for each in paths:
-        if each.suffix.lower() in SUFFIXES and not each.name.startswith("."):
-            yield from _files(str(each))
+    for given_path in paths:
+        if given_path.suffix.lower() in SUFFIXES and not given_path.name.startswith("."):
+            yield from _files(str(given_path))
 
 
 def documents_of(file: str, lines: Iterable[str]) -> list[object]:
@@ -116,14 +116,14 @@ def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.env
 def _secret(owner: Located, variables: Mapping[str, str], field: str, source: str, name: str) -> str:
     where = f"{owner.file}: {owner.item.kind} {owner.item.id}: {field}"
     if source == ENV:
-        found, allowed = variables.get(name, ""), "a variable that is set and not empty"
+        secret, allowed = variables.get(name, ""), "a variable that is set and not empty"
     else:
         path = Path(owner.file).parent / name
         try:
-            found, allowed = "".join(read_lines(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
+            secret, allowed = "".join(read_lines(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
         except OSError as error:
-            found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
+            secret, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
     # CI systems pass an empty value for an undefined secret.
-    if not found:
+    if not secret:
         raise InputError(where, {source: name}, allowed, problem="{value} yields no secret")
-    return found
+    return secret

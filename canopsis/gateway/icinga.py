@@ -104,11 +104,11 @@ def _parents(objects: Iterable[Json], section: str) -> Iterator[tuple[str, objec
     dependencies = Dependencies()
     for result in objects:
         dependencies.add(result["name"], result)
-    for found in dependencies.found():
-        if isinstance(found, Edit):
-            yield found.id, found.facts["parents"]
+    for dependency in dependencies.found():
+        if isinstance(dependency, Edit):
+            yield dependency.id, dependency.facts["parents"]
         else:
-            _LOG.info("[%s] %s", section, found)
+            _LOG.info("[%s] %s", section, dependency)
 
 
 @contextmanager

@@ -169,8 +169,8 @@ def mask_secret(value: object, *, is_url: bool) -> object:
 def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> str:
     """Mask the secrets of ``settings`` and those in ``more`` in a text, including long fragments of them."""
     whole = [*_secret_texts(settings), *more]
-    whole += [quote(each, safe="") for each in whole]
-    parts = {part for each in whole for part in parts_of(each)}
+    whole += [quote(secret, safe="") for secret in whole]
+    parts = {part for secret in whole for part in parts_of(secret)}
     for part in sorted((part for part in parts if len(part) >= _MIN_SECRET_LENGTH), key=len, reverse=True):
         text = text.replace(part, MASK)
     # Receivers such as ntfy echo the message, and anybody who may read notifications sees the receipt.

@@ -68,17 +68,19 @@ def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) ->
     """Yield a problem for the ``wanted`` services that are not running on this host."""
     not_running = [program for program in programs if not program.ok and _service(program) in wanted]
     down = [program for program in not_running if program.state not in _UP]
-    several = len({_service(each) for each in down}) > 1
+    several = len({_service(program) for program in down}) > 1
     if several:
-        names = ", ".join(each.program for each in down)
-        why = dict.fromkeys(f"{each.state} ({each.description})" if each.description else each.state for each in down)
+        names = ", ".join(program.program for program in down)
+        why = dict.fromkeys(
+            f"{program.state} ({program.description})" if program.description else program.state for program in down
+        )
         yield Problem("degraded", "this host", f"{names}: {', '.join(why)}", "do: hypcontrol start")
-    for each in not_running:
-        description = f"is {each.state}" + (f" ({each.description})" if each.description else "")
-        if each.state in _UP:
-            yield Problem("starting", each.program, description)
+    for stopped in not_running:
+        description = f"is {stopped.state}" + (f" ({stopped.description})" if stopped.description else "")
+        if stopped.state in _UP:
+            yield Problem("starting", stopped.program, description)
         elif not several:
-            yield Problem("degraded", each.program, description, f"do: service {_service(each)} start")
+            yield Problem("degraded", stopped.program, description, f"do: service {_service(stopped)} start")
     installed = services(program.program for program in programs)
     for name in wanted:
         if name not in installed:

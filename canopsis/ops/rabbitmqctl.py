@@ -37,7 +37,7 @@ def list_queues(prefix: Prefix, *, long_timeout: bool = False) -> list[dict[str,
         return []
     arguments = ("list_queues", "-p", virtual_host(prefix), *_COLUMNS, "--formatter", "json")
     rows = _query(prefix, "list the queues", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT)
-    return [each for each in rows if isinstance(each, dict)] if isinstance(rows, list) else []
+    return [row for row in rows if isinstance(row, dict)] if isinstance(rows, list) else []
 
 
 def export_definitions(prefix: Prefix) -> dict[str, Any]:

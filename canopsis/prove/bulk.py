@@ -60,8 +60,10 @@ class BulkRequest:
 
 def build_request(call: Caller, wanted: BulkAction, entities: Mapping[int, str]) -> BulkRequest:
     """Look up the open alarms of ``entities``, and return a bulk request that targets them. Raises SiteError."""
-    found = {script: _read(call, "alarms", {"entity_id": entity_id}) for script, entity_id in entities.items()}
-    return BulkRequest(wanted, {script: str(alarms[0]["_id"]) for script, alarms in found.items() if alarms})
+    alarms_by_script = {
+        script: _read(call, "alarms", {"entity_id": entity_id}) for script, entity_id in entities.items()
+    }
+    return BulkRequest(wanted, {script: str(alarms[0]["_id"]) for script, alarms in alarms_by_script.items() if alarms})
 
 
 def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) -> Sequence[Fields]:

@@ -51,9 +51,9 @@ def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Field
     sent = {str(event["event_id"]): event for event in events}
     # Ignore events that the site generates itself, when it resolves an alarm or ends a snooze.
     counts = Counter(str(event["_id"]) for event in logged if event.get("author") != SYSTEM)
-    lost = [f"{entity_id}: event {each} is not in the log" for each in sent if each not in counts]
-    doubled = [f"{entity_id}: event {each} is in the log {n} times" for each, n in counts.items() if n > 1]
-    wrong = [f"{entity_id}: event {each} in the log was never sent" for each in counts if each not in sent]
+    lost = [f"{entity_id}: event {event_id} is not in the log" for event_id in sent if event_id not in counts]
+    doubled = [f"{entity_id}: event {event_id} is in the log {n} times" for event_id, n in counts.items() if n > 1]
+    wrong = [f"{entity_id}: event {event_id} in the log was never sent" for event_id in counts if event_id not in sent]
     wrong += [
         text
         for event in logged
@@ -98,7 +98,7 @@ def compare_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) ->
 def check_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: float) -> Differences:
     """Report the alarms that are still snoozed although their snooze has expired."""
     late = [alarm.id for alarm in seen if is_overdue(alarm, now, delays)]
-    texts = [f"{entity_id}: alarm {each} is still snoozed after the snooze expired" for each in late]
+    texts = [f"{entity_id}: alarm {alarm_id} is still snoozed after the snooze expired" for alarm_id in late]
     return Differences(lost=len(texts), texts=tuple(texts)[:_LIMIT])
 
 

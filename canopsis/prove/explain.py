@@ -60,16 +60,19 @@ def explain(events: Iterable[Fields], seen: Sequence[Alarm], delays: Delays) -> 
     candidates = [Entity(ids=tuple(alarm.id for alarm in seen))]
     for event in events:
         tried = [step.take(event) for step in _with_timer_steps(candidates, steps, delays)]
-        candidates = list(dict.fromkeys(each for each in tried if each.steps == steps[: len(each.steps)])) or tried[:1]
-    found = _with_timer_steps(candidates, steps, delays)
+        candidates = (
+            list(dict.fromkeys(candidate for candidate in tried if candidate.steps == steps[: len(candidate.steps)]))
+            or tried[:1]
+        )
+    histories = _with_timer_steps(candidates, steps, delays)
     # Candidates can differ in changes that add no step, such as a new output before or after the resolve.
-    exact = [each for each in found if _matches(each, seen)]
+    exact = [history for history in histories if _matches(history, seen)]
     # Otherwise take the longest history, which includes a resolve after the last event.
-    return exact[0] if exact else max(found, key=lambda each: len(each.steps))
+    return exact[0] if exact else max(histories, key=lambda history: len(history.steps))
 
 
-def _matches(each: Entity, seen: Sequence[Alarm]) -> bool:
-    return len(each.alarms) == len(seen) and not any(map(Alarm.differing, each.alarms, seen))
+def _matches(entity: Entity, seen: Sequence[Alarm]) -> bool:
+    return len(entity.alarms) == len(seen) and not any(map(Alarm.differing, entity.alarms, seen))
 
 
 def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, Step]], delays: Delays) -> list[Entity]:
@@ -77,24 +80,24 @@ def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, S
 
     A timer resolves an alarm or ends a snooze. It is applied only if it is next in the observed history, ``steps``.
     """
-    found = []
+    histories = []
     for candidate in candidates:
         after: Entity | None = candidate
         while after is not None:
-            found.append(after)
+            histories.append(after)
             after = _apply_timer_step(after, steps, delays)
-    return found
+    return histories
 
 
-def _apply_timer_step(each: Entity, steps: Sequence[tuple[int, Step]], delays: Delays) -> Entity | None:
+def _apply_timer_step(entity: Entity, steps: Sequence[tuple[int, Step]], delays: Delays) -> Entity | None:
     """Apply the next observed step if it is a valid automatic resolve or unsnooze. Otherwise return None."""
-    alarm, at = each.open_alarm(), len(each.steps)
-    if alarm is None or at >= len(steps) or each.steps != steps[:at]:
+    alarm, at = entity.open_alarm(), len(entity.steps)
+    if alarm is None or at >= len(steps) or entity.steps != steps[:at]:
         return None
     _, step = steps[at]
     if (step.author, step.value) != (SYSTEM, alarm.state):
         return None
     if step.type == RESOLVE and may_resolve(alarm, step.t, delays):
-        return apply_resolve(each, step)
+        return apply_resolve(entity, step)
     is_valid_unsnooze = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
-    return apply_unsnooze(each, step) if is_valid_unsnooze else None
+    return apply_unsnooze(entity, step) if is_valid_unsnooze else None

@@ -16,7 +16,7 @@ _PAGE = 200
 def alarms(api: Api, entity_id: str) -> list[Alarm]:
     """Return the alarms of an entity, oldest first. Raises SiteError when they cannot be read."""
     listed = pages(api, f"{PREFIX}/alarms", {"entity_id": entity_id, "show": "all", "sort": "created"}, _PAGE)
-    return [_fetch_alarm(api, f"{PREFIX}/alarms/{quote(each['_id'], safe='')}") for each in listed]
+    return [_fetch_alarm(api, f"{PREFIX}/alarms/{quote(alarm['_id'], safe='')}") for alarm in listed]
 
 
 def _fetch_alarm(api: Api, path: str) -> Alarm:
@@ -33,30 +33,30 @@ def log(api: Api, entity_id: str) -> list[Fields]:
 _PLAIN = ("open", "state", "status", "output", "created", "updated", "initial_output")
 
 
-def _alarm(found: Mapping[str, Any]) -> Alarm:
+def _alarm(document: Mapping[str, Any]) -> Alarm:
     return Alarm(
-        **{name: found[name] for name in _PLAIN},
-        ack=_mark(found["ack"]),
-        cancel=_mark(found["cancel"]),
-        snooze=_build_tuple(Snooze, found["snooze"]) if found["snooze"] else None,
-        lock=_mark(found["state_lock"]),
-        last_comment=_mark(found["last_comment"]),
-        ticket=_build_tuple(Ticket, found["ticket"]) if found["ticket"] else None,
-        tickets=tuple(_build_tuple(Ticket, ticket) for ticket in found["tickets"]),
-        count=Count(found["events_count"], found["events_count"]),
-        steps=tuple(_build_tuple(Step, step) for step in found["steps"]),
-        id=found["_id"],
+        **{name: document[name] for name in _PLAIN},
+        ack=_mark(document["ack"]),
+        cancel=_mark(document["cancel"]),
+        snooze=_build_tuple(Snooze, document["snooze"]) if document["snooze"] else None,
+        lock=_mark(document["state_lock"]),
+        last_comment=_mark(document["last_comment"]),
+        ticket=_build_tuple(Ticket, document["ticket"]) if document["ticket"] else None,
+        tickets=tuple(_build_tuple(Ticket, ticket) for ticket in document["tickets"]),
+        count=Count(document["events_count"], document["events_count"]),
+        steps=tuple(_build_tuple(Step, step) for step in document["steps"]),
+        id=document["_id"],
     )
 
 
-def _mark(found: Mapping[str, Any] | None) -> Mark | None:
-    return _build_tuple(Mark, found) if found else None
+def _mark(document: Mapping[str, Any] | None) -> Mark | None:
+    return _build_tuple(Mark, document) if document else None
 
 
 T = TypeVar("T", bound=tuple[Any, ...])
 
 
-def _build_tuple(kind: type[T], found: Mapping[str, Any]) -> T:
+def _build_tuple(kind: type[T], document: Mapping[str, Any]) -> T:
     """Build the NamedTuple ``kind`` from an API object, in which empty fields may be missing."""
     names: tuple[str, ...] = kind._fields  # type: ignore[attr-defined]  # kind is a NamedTuple
-    return kind(**{name: found[name] for name in names if name in found})
+    return kind(**{name: document[name] for name in names if name in document})

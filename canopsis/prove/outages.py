@@ -57,8 +57,8 @@ def tree_of(pid: int) -> list[int]:
     for process in all_processes():
         children.setdefault(process.parent, []).append(process.pid)
     pids = [pid]
-    for each in pids:
-        pids += children.get(each, [])
+    for parent in pids:
+        pids += children.get(parent, [])
     return pids
 
 
@@ -112,8 +112,8 @@ class Freeze:
         if pid:
             frozen = tree_of(pid)
             self._cleanup.callback(_end_guard, _guard(frozen))
-            for each in frozen:
-                self._stop(each)
+            for frozen_pid in frozen:
+                self._stop(frozen_pid)
         return bool(pid)
 
     def _stop(self, pid: int) -> None:

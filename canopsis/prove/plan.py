@@ -89,18 +89,19 @@ def scripts(rng: Random, name: str, events: int, entities: int) -> list[Script]:
     return [_ScriptGenerator(rng, name, index).script(max(2, size)) for index, size in enumerate(sizes)]
 
 
-def lanes(rng: Random, name: str, found: Sequence[Script], count: int) -> list[list[Request]]:
-    """Split the planned events in ``found`` among up to ``count`` parallel senders, and return each one's requests.
+def lanes(rng: Random, name: str, all_scripts: Sequence[Script], count: int) -> list[list[Request]]:
+    """Split the planned events of the scripts among up to ``count`` parallel senders, and return each one's requests.
 
     Each entity belongs to one sender, and has at most one event in a request.
     """
     return [
-        _lane(rng, f"{name}-b{lane}", found, range(lane, len(found), count)) for lane in range(min(count, len(found)))
+        _lane(rng, f"{name}-b{lane}", all_scripts, range(lane, len(all_scripts), count))
+        for lane in range(min(count, len(all_scripts)))
     ]
 
 
-def _lane(rng: Random, name: str, found: Sequence[Script], script_indexes: Sequence[int]) -> list[Request]:
-    requests: list[Request] = [*_requests(rng, found, script_indexes)]
+def _lane(rng: Random, name: str, all_scripts: Sequence[Script], script_indexes: Sequence[int]) -> list[Request]:
+    requests: list[Request] = [*_requests(rng, all_scripts, script_indexes)]
     # Insert bulk actions in the second half, when most alarms are open.
     places = sorted((rng.randint(len(requests) // 2, len(requests)) for _ in range(_BULKS_PER_LANE)), reverse=True)
     for number, at in enumerate(places):
@@ -109,7 +110,7 @@ def _lane(rng: Random, name: str, found: Sequence[Script], script_indexes: Seque
     return requests
 
 
-def _requests(rng: Random, found: Sequence[Script], script_indexes: Sequence[int]) -> list[list[EventPosition]]:
+def _requests(rng: Random, all_scripts: Sequence[Script], script_indexes: Sequence[int]) -> list[list[EventPosition]]:
     at = dict.fromkeys(script_indexes, 0)
     requests: list[list[EventPosition]] = []
     while at:
@@ -117,7 +118,7 @@ def _requests(rng: Random, found: Sequence[Script], script_indexes: Sequence[int
         requests.append([EventPosition(index, at[index]) for index in chosen])
         for index in chosen:
             at[index] += 1
-            if at[index] == len(found[index].turns):
+            if at[index] == len(all_scripts[index].turns):
                 del at[index]
     return requests
 

@@ -14,16 +14,16 @@ _MAX_TEXTS_PER_ROW = 5
 HEADER = "ROUND  EVENTS  RETRIES  OUTAGE  LOST  DOUBLED  DISORDERED  WRONG  SECONDS  STRIKES"
 
 
-def row(found: Round) -> str:
+def row(finished_round: Round) -> str:
     """Return the table row for a test round, followed by its first mismatches."""
-    line = f"{_row(str(found.number), [found], found.differences)}  {found.strikes}"
-    return "\n".join((line, *(f"       {text}" for text in found.differences.texts[:_MAX_TEXTS_PER_ROW])))
+    line = f"{_row(str(finished_round.number), [finished_round], finished_round.differences)}  {finished_round.strikes}"
+    return "\n".join((line, *(f"       {text}" for text in finished_round.differences.texts[:_MAX_TEXTS_PER_ROW])))
 
 
-def _row(name: str, rounds: Sequence[Round], found: Differences) -> str:
+def _row(name: str, rounds: Sequence[Round], differences: Differences) -> str:
     events, retries = sum(result.events for result in rounds), sum(result.retries for result in rounds)
     outage, seconds = max((result.outage for result in rounds), default=0.0), sum(result.seconds for result in rounds)
-    counts = f"{found.lost:>4}  {found.doubled:>7}  {found.disordered:>10}  {found.wrong:>5}"
+    counts = f"{differences.lost:>4}  {differences.doubled:>7}  {differences.disordered:>10}  {differences.wrong:>5}"
     return f"{name:>5}  {events:>6}  {retries:>7}  {outage:>6.1f}  {counts}  {seconds:>7.1f}"
 
 

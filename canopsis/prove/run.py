@@ -101,8 +101,8 @@ class _MismatchTimer:
     index: int = -1
     since: float = 0.0
 
-    def is_permanent(self, index: int, found: Differences) -> bool:
-        if not found.for_good:
+    def is_permanent(self, index: int, differences: Differences) -> bool:
+        if not differences.for_good:
             self.index = -1
         elif index != self.index:
             self.index, self.since = index, time.monotonic()
@@ -112,9 +112,9 @@ class _MismatchTimer:
 class Proof:
     """Runs the fault-injection test against one site. ``say`` receives progress messages."""
 
-    def __init__(self, site: Site, found: Sequence[Strike], options: Options, say: Callable[[str], None]) -> None:
+    def __init__(self, site: Site, strikes: Sequence[Strike], options: Options, say: Callable[[str], None]) -> None:
         self._site = site
-        self._strikes = found
+        self._strikes = strikes
         self._options = options
         self._say = say
         self._stop = threading.Event()

@@ -185,11 +185,11 @@ class Sender:
                 self.tally.sent += 1
         if response.status < HTTPStatus.INTERNAL_SERVER_ERROR and response.status != HTTPStatus.TOO_MANY_REQUESTS:
             refused = [event["event_id"] for event in events if event["event_id"] not in accepted_ids]
-            self.tally.refused += [f"event {each} was refused: {response.problem()}" for each in refused]
+            self.tally.refused += [f"event {event_id} was refused: {response.problem()}" for event_id in refused]
             return []
         if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
             self.tally.refused.append(f"the API answered {response.problem()}")
-        return [each for each in left if each[1]["event_id"] not in accepted_ids]
+        return [entry for entry in left if entry[1]["event_id"] not in accepted_ids]
 
 
 def _accepted_ids(response: ApiResponse, events: Sequence[Event]) -> set[str]:

@@ -116,7 +116,7 @@ class ChainSettings:
         """Validate the chain and engine options. Raises ConfigError. ``broken`` has the load errors of extensions."""
         chain_faults = faults(self.links(), registry, broken)
         if chain_faults:
-            raise ConfigError("\n".join(f"{FILE}: {each}" for each in chain_faults))
+            raise ConfigError("\n".join(f"{FILE}: {fault}" for fault in chain_faults))
         for engine in self.engines:
             registry[engine.name].check(registry[engine.name].read(engine.options))
 

@@ -54,7 +54,7 @@ def resource_of(labels: Labels, wanted: Sequence[str] = ()) -> str:
     """
     name = labels.get("alertname", "")
     if wanted:
-        return _join_parts(name, *(labels.get(each, "") for each in wanted if each != "alertname"))
+        return _join_parts(name, *(labels.get(label, "") for label in wanted if label != "alertname"))
     component = component_of(labels)
     is_exporter_pod = labels.get("container") == labels.get("job") and labels.get("pod") != component
     left_out = _NON_IDENTIFYING | _POD_LABELS if is_exporter_pod else _NON_IDENTIFYING

@@ -306,11 +306,11 @@ def _measure(
     warnings: list[str] = []
     for source, value in zip(sources, item.values, strict=True):
         metric = _metric(item, source, len(sources) > 1)
-        found = _value_or_rate(item, source, value, counters)
-        if isinstance(found, str):
-            warnings.append(f"{metric}: {found}")
+        reading = _value_or_rate(item, source, value, counters)
+        if isinstance(reading, str):
+            warnings.append(f"{metric}: {reading}")
         else:
-            measured.append({"metric": metric, "value": found, "unit": _unit(item.type), **_bounds(source)})
+            measured.append({"metric": metric, "value": reading, "unit": _unit(item.type), **_bounds(source)})
     return measured, warnings
 
 

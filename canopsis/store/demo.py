@@ -63,7 +63,7 @@ class DemoRecord(msgspec.Struct):
     is_complete: bool = True
 
     def ids_of(self, kind: str) -> list[str]:
-        return [name for each, name in self.items if each == kind]
+        return [name for item_kind, name in self.items if item_kind == kind]
 
 
 def read_record(db: Store) -> DemoRecord | None:
@@ -95,7 +95,7 @@ def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]
     for (entity_id, metric, unit), values in series.items():
         key = metrics.name(entity_id, metric).document["_id"]
         names.append(UpdateOne({"_id": key}, {"$set": {"u": unit}}, upsert=True))
-        upserts = [each for each in metrics.hourly(entity_id, {metric: values}) if isinstance(each, Upsert)]
+        upserts = [write for write in metrics.hourly(entity_id, {metric: values}) if isinstance(write, Upsert)]
         hours += [UpdateOne({"_id": upsert.id}, upsert.change, upsert=True) for upsert in upserts]
     with store_errors("storing the demo's metrics"):
         db[metrics.NAMES].bulk_write(names)
@@ -126,7 +126,7 @@ def add_sla_proposal(db: Store, service_id: str, proposal: Proposal, now: float)
 def add_report_activity(db: Store, by_day: Mapping[date, Mapping[str, Sums]], since: float) -> None:
     """Store the demo's daily counts of events, pages and on-call time, and trigger a rebuild of the report totals."""
     days: list[Operation] = [
-        Upsert(day.isoformat(), {"$set": {"demo": report_sums.encode(each)}}) for day, each in by_day.items()
+        Upsert(day.isoformat(), {"$set": {"demo": report_sums.encode(day_sums)}}) for day, day_sums in by_day.items()
     ]
     restart = report_progress.update(settings="", counted_until=None, demo_since=since)
     write.apply(db, {report_periods.COLLECTION: days, report_progress.COLLECTION: [restart]})

@@ -12,7 +12,7 @@ from canopsis.store.mongo.client import Store, store_errors
 
 def find_person_names(db: Store, ids: Iterable[str]) -> dict[str, str]:
     """Map logins and contact ids to people's names. An id without a name maps to itself. Raises StoreError."""
-    names = {each: each for each in ids}
+    names = {person_id: person_id for person_id in ids}
     if not names:
         return names
     wanted = {"$in": list(names)}

@@ -61,7 +61,7 @@ class TaggedQuery(FactQuery, frozen=True):
     tag: Tags = None
 
     def _facts(self) -> list[tuple[str, str]]:
-        return super()._facts() + [("tag", each) for each in self.tag or ()]
+        return super()._facts() + [("tag", tag) for tag in self.tag or ()]
 
 
 class SubjectQuery(FactQuery, frozen=True):
@@ -81,7 +81,7 @@ class SubjectQuery(FactQuery, frozen=True):
 
         Raises InputError.
         """
-        every = [name_pattern({"tags": each}, literal=self.literal) for each in self.tag or ()]
+        every = [name_pattern({"tags": tag}, literal=self.literal) for tag in self.tag or ()]
         every += all_words(words, searched, literal=self.literal).get("$and", [])
         pattern = name_pattern(names_of(self), literal=self.literal) | build_filter(
             state=self.state, entity_id=self.entity_id

@@ -60,25 +60,25 @@ class Unmatched(NamedTuple):
     reason: str = ""
 
 
-def record(db: Store, gateway: str, found: Iterable[Unmatched], now: float) -> None:
+def record(db: Store, gateway: str, unmatched: Iterable[Unmatched], now: float) -> None:
     """Count a gateway's unmatched messages by pattern, and keep each pattern's last message. Raises StoreError."""
 
-    def key_of(each: Unmatched) -> str:
-        text = f"{gateway}\0{each.message['kind']}\0{each.pattern}"
+    def key_of(message: Unmatched) -> str:
+        text = f"{gateway}\0{message.message['kind']}\0{message.pattern}"
         return blake2b(text.encode(), digest_size=6).hexdigest()
 
-    keyed = [(key_of(each), each) for each in found]
+    keyed = [(key_of(message), message) for message in unmatched]
     with store_errors("storing unmatched messages"):
         rows = db[COLLECTION]
         known = set(rows.distinct("_id", {"_id": {"$in": list({key for key, _ in keyed})}}))
         max_known = len(known) + MAX_PATTERNS - rows.estimated_document_count()
         groups: dict[str, list[Unmatched]] = {}
-        for key, each in keyed:
+        for key, message in keyed:
             if key in known or len(known) < max_known:
                 known.add(key)
-                groups.setdefault(key, []).append(each)
+                groups.setdefault(key, []).append(message)
             else:
-                other = each._replace(pattern=OTHERS)
+                other = message._replace(pattern=OTHERS)
                 groups.setdefault(key_of(other), []).append(other)
         moment = datetime.fromtimestamp(now, UTC)
         rows.bulk_write([_update(key, group, gateway, moment) for key, group in groups.items()], ordered=False)

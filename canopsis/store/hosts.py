@@ -131,7 +131,7 @@ def _host(document: Document, active: Sequence[Document], *, ok: int, children: 
     facts = entities.own_facts(document)
     own = next((alarm for alarm in active if not alarm.get("resource")), {})
     failing = [FailingService(x["entity_id"], x["resource"], x["state"]) for x in active if x.get("resource")]
-    counts = Counter(STATES[each.state] for each in failing)
+    counts = Counter(STATES[alarm.state] for alarm in failing)
     counts[STATES[0]] = ok if facts.enabled else 0
     return Host(
         id=document["_id"],
@@ -156,7 +156,7 @@ def _active_alarms(db: Store, names: Sequence[str], scope: Scope | None) -> dict
     with store_errors("reading alarms"):
         documents = list(db[alarms.COLLECTION].find(wanted, fields, hint="by_component"))
     by_host: dict[str, list[Document]] = {}
-    for alarm in sorted(documents, key=lambda each: (-WEIGHTS[each["state"]], each["entity_id"])):
+    for alarm in sorted(documents, key=lambda document: (-WEIGHTS[document["state"]], document["entity_id"])):
         by_host.setdefault(alarm["component"], []).append(alarm)
     return by_host
 

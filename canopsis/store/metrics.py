@@ -108,10 +108,10 @@ def without_values(db: Store, name_ids: Sequence[Document], since: float, now: f
     # Read the progress first, or a value that is copied meanwhile would be found in neither place.
     copied = event_log.progress(db, event_log.HOURLY).segment
     unused = []
-    for each in name_ids:
-        span = _Span(each["e"], each["m"], int(since * 1000), int(now * 1000) + HOUR_MS)
-        if not _has_hourly_values(db, each, since) and not _recent_points(db, span, copied, allow_any_size):
-            unused.append(each)
+    for name_id in name_ids:
+        span = _Span(name_id["e"], name_id["m"], int(since * 1000), int(now * 1000) + HOUR_MS)
+        if not _has_hourly_values(db, name_id, since) and not _recent_points(db, span, copied, allow_any_size):
+            unused.append(name_id)
     return unused
 
 
@@ -148,15 +148,15 @@ def window(
         if known is None:
             return None
         points = _points(db, _Span(entity_id, metric, int(since * 1000), int(until * 1000)), weigh)
-        found = (
+        series_points = (
             list(islice(points, MAX_POINTS + 1)) if interval is None else aggregate_points(points, interval, aggregate)
         )
-    if len(found) > MAX_POINTS:
+    if len(series_points) > MAX_POINTS:
         allowed = f"an interval: this window has more than {MAX_POINTS} points"
         problem = f"this window has more than {MAX_POINTS} points"
         advice = "Set an interval, or shorten the window"
         raise InputError("interval", interval, allowed, problem=problem, advice=advice)
-    return Series(entity_id, metric, known.get("u"), found)
+    return Series(entity_id, metric, known.get("u"), series_points)
 
 
 def aggregate_points(points: Iterable[Point], interval: float, aggregate: str) -> list[Point]:

@@ -184,7 +184,7 @@ def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> 
     with store_errors("reading rules"):
         wanted = {"kind": kind, "ends": {"$not": {"$lt": since}}}
         by_id = {document["id"]: _to_api(document, None) for document in db[COLLECTION].find(wanted)}
-    return by_id | get_all(db, kind, [each for each in named if each not in by_id])
+    return by_id | get_all(db, kind, [rule_id for rule_id in named if rule_id not in by_id])
 
 
 def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> None:

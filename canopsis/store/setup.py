@@ -44,7 +44,7 @@ def progress(db: Store) -> Setup:
         return db[collection].find_one(wanted, ["_id"]) is not None
 
     def not_of_demo(kind: str) -> Document:
-        return {"$nin": [name for each, name in demo_items if each == kind]}
+        return {"$nin": [name for item_kind, name in demo_items if item_kind == kind]}
 
     def has_item(kind: str, wanted: Document | None = None) -> bool:
         return has(rules.COLLECTION, {"kind": kind, "id": not_of_demo(kind)} | (wanted or {}))

@@ -89,11 +89,13 @@ def engine_programs(chain: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int, first: str = "") -> list[str]:
     """Return ``address:port`` for each host. ``first`` names a host variable that, if set, overrides the address."""
-    found = []
+    host_members = []
     for host in hosts:
         known = hostvars[host]
-        found.append(f"{known.get(first) or known.get('canopsis_address') or known.get('ansible_host') or host}:{port}")
-    return found
+        host_members.append(
+            f"{known.get(first) or known.get('canopsis_address') or known.get('ansible_host') or host}:{port}"
+        )
+    return host_members
 
 
 def nodes(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
@@ -163,7 +165,7 @@ def config_contents(paths: Iterable[str]) -> list[dict[str, str]]:
     """
     try:
         files = [file for path in paths for file in _config_files(Path(path).expanduser())]
-        return [{"name": str(each), "content": base64.b64encode(each.read_bytes()).decode()} for each in files]
+        return [{"name": str(file), "content": base64.b64encode(file.read_bytes()).decode()} for file in files]
     except OSError as error:
         raise AnsibleFilterError(
             f"webserver_config_files: {error.filename} cannot be read: {error.strerror}"
@@ -175,7 +177,7 @@ def _config_files(path: Path) -> list[Path]:
         raise AnsibleFilterError(f"webserver_config_files: {path} is relative: begin it with {{{{ inventory_dir }}}}/")
     if not path.is_dir():
         return [path]
-    return sorted(each for each in path.glob("[!.]*") if each.suffix.lower() in CONFIG_SUFFIXES)
+    return sorted(file for file in path.glob("[!.]*") if file.suffix.lower() in CONFIG_SUFFIXES)
 
 
 def quoted(value: object) -> str:
@@ -203,18 +205,18 @@ def inventory_findings(
     groups: Mapping[str, list[str]], hostvars: Mapping[str, Any], even: bool
 ) -> list[dict[str, str]]:
     """Validate the inventory and return the findings. ``even`` allows an even number of cluster members."""
-    found = {host: _variables(hostvars[host]) for host in groups.get("canopsis", [])}
+    by_host = {host: _variables(hostvars[host]) for host in groups.get("canopsis", [])}
     inventory = canopsis_inventory.Inventory(
         groups=groups,
-        variables={host: values for host, (values, _) in found.items()},
-        broken={host: broken for host, (_, broken) in found.items()},
+        variables={host: values for host, (values, _) in by_host.items()},
+        broken={host: broken for host, (_, broken) in by_host.items()},
         options=_options(),
         even=even,
         chain=_default_chain(),
-        absent=_absent(found.values(), "canopsis_bundle", Path.is_file)
-        | _absent(found.values(), "environment_own_packages", Path.is_dir)
-        | _absent(found.values(), "loadbalancer_certificate", _is_readable)
-        | {path for name in canopsis_inventory.RUNNER_PATHS for path in _absent(found.values(), name, _is_readable)},
+        absent=_absent(by_host.values(), "canopsis_bundle", Path.is_file)
+        | _absent(by_host.values(), "environment_own_packages", Path.is_dir)
+        | _absent(by_host.values(), "loadbalancer_certificate", _is_readable)
+        | {path for name in canopsis_inventory.RUNNER_PATHS for path in _absent(by_host.values(), name, _is_readable)},
     )
     rows: list[dict[str, str]] = as_rows(canopsis_inventory.check(inventory))
     return rows
@@ -225,10 +227,10 @@ def _is_readable(path: Path) -> bool:
 
 
 def _absent(
-    found: Iterable[tuple[Mapping[str, Any], object]], name: str, is_there: Callable[[Path], bool]
+    settings: Iterable[tuple[Mapping[str, Any], object]], name: str, is_there: Callable[[Path], bool]
 ) -> frozenset[str]:
     """Return the paths in variable ``name`` that do not exist on the controller. Relative paths count as missing."""
-    paths = {str(values.get(name) or "") for values, _ in found} - {""}
+    paths = {str(values.get(name) or "") for values, _ in settings} - {""}
     known = {path: Path(path).expanduser() for path in paths}
     return frozenset(path for path, place in known.items() if not (place.is_absolute() and is_there(place)))
 
@@ -254,7 +256,7 @@ def _variables(known: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, str]
 def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Mapping[str, Any]) -> list[dict[str, str]]:
     """Compare the facts that preflight collected from ``hosts``, and return the inconsistencies as findings."""
     collected = {host: hostvars[host].get("preflight_seen") for host in hosts}
-    seen = {host: canopsis_hosts.HostFacts(**each) for host, each in collected.items() if each}
+    seen = {host: canopsis_hosts.HostFacts(**facts) for host, facts in collected.items() if facts}
     expected = canopsis_hosts.SiteRequirements(
         clock_seconds=float(limits["clock_seconds"]),
         systems=tuple(limits["systems"]),
@@ -271,7 +273,7 @@ def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Map
 def _listens(known: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the addresses that a host's servers listen on."""
     given = str(_value(known, "canopsis_listen") or "0.0.0.0")  # noqa: S104 - compared only
-    return tuple(each.strip().replace("localhost", "127.0.0.1") for each in given.split(","))
+    return tuple(address.strip().replace("localhost", "127.0.0.1") for address in given.split(","))
 
 
 def reach_findings(result: Mapping[str, Any], host: str, known: Mapping[str, Any]) -> list[dict[str, str]]:
@@ -341,10 +343,10 @@ def _names(host: str, known: Mapping[str, Any]) -> list[str]:
 
 def certificate_files(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> dict[str, dict[str, str]]:
     """Return the paths of the TLS certificate and key for each host that has either in the inventory."""
-    found = {
+    by_variable = {
         host: {part: str(hostvars[host].get(f"tls_{part}") or "") for part in ("certificate", "key")} for host in hosts
     }
-    return {host: files for host, files in found.items() if any(files.values())}
+    return {host: files for host, files in by_variable.items() if any(files.values())}
 
 
 def pem_part(path: str, part: str) -> str:
@@ -376,7 +378,7 @@ def _report(known: Mapping[str, Any]) -> canopsis_health.HostReport:
         return canopsis_health.HostReport(
             silent=str(status.get("stderr") or status.get("msg") or "its services are not known")
         )
-    cluster, queues = [*(_json(each) for each in known.get("health_broker", {}).get("results", ())), None, None][:2]
+    cluster, queues = [*(_json(result) for result in known.get("health_broker", {}).get("results", ())), None, None][:2]
     members = known.get("health_members", {}).get("states")
     return canopsis_health.HostReport(_json(status), members, cluster, queues)
 
@@ -392,8 +394,8 @@ def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[d
     """Merge the findings that playbooks/doctor.yml registered on each host into one list."""
     addresses = {host: canopsis_inventory.address_of(host, hostvars[host]) for host in hosts}
     results = {host: hostvars[host].get("doctor_answer", {}) for host in addresses}
-    found: list[dict[str, Any]] = canopsis_doctor.merge_findings(results, addresses)
-    return found
+    findings: list[dict[str, Any]] = canopsis_doctor.merge_findings(results, addresses)
+    return findings
 
 
 def releases(text: str) -> dict[str, str]:

@@ -55,9 +55,9 @@ def findings(groups: Mapping[str, list[str]], hostvars: Mapping[str, Any]) -> li
             warnings.append(Finding(host, "MongoDB", vulnerability, needed, "mongodb_source", "warning"))
         is_chosen_by_operator = "mongodb_listen" in variables or "canopsis_listen" in variables
         if not is_chosen_by_operator and listen_address(host, groups, hostvars) == exposure.ALL_ADDRESSES:
-            found = "listens on all addresses: its cluster address was found on no interface"
+            observed = "listens on all addresses: its cluster address was found on no interface"
             warnings.append(
-                Finding(host, "MongoDB", found, "the address of one interface", "mongodb_listen", "warning")
+                Finding(host, "MongoDB", observed, "the address of one interface", "mongodb_listen", "warning")
             )
     rows: list[dict[str, str]] = as_rows(warnings)
     return rows
@@ -75,8 +75,8 @@ def _deployed_version(variables: Mapping[str, Any]) -> str:
     if source in ("apt", "system"):
         return str(inspected["system_version"])
     if source == "archive":
-        found = re.search(r"(\d+\.\d+\.\d+)[^/]*$", str(variables.get("mongodb_archive", "")))
-        return found[1] if found else ""
+        match = re.search(r"(\d+\.\d+\.\d+)[^/]*$", str(variables.get("mongodb_archive", "")))
+        return match[1] if match else ""
     # Only an upgrade takes a site off MongoDB 6.0.
     if inspected["bundled_version"].startswith("6."):
         return str(inspected["bundled_version"])

@@ -27,10 +27,12 @@ Variables = Mapping[str, Any]
 
 def previous(variables: Variables | Context) -> dict[str, Any]:
     """Return the old values of the secrets being rotated, from the inventory or a local site's secrets file."""
-    found = variables.get("rotate_previous") or (variables.get("canopsis_secrets") or {}).get("rotate_previous") or {}
-    if not isinstance(found, Mapping):
+    previous_values = (
+        variables.get("rotate_previous") or (variables.get("canopsis_secrets") or {}).get("rotate_previous") or {}
+    )
+    if not isinstance(previous_values, Mapping):
         raise AnsibleFilterError("rotate_previous is not valid. Map the name of each secret to its previous value.")
-    return dict(found)
+    return dict(previous_values)
 
 
 @pass_context
@@ -43,8 +45,8 @@ def in_use(variables: Context, name: str) -> dict[str, Any]:
     if name not in variables:
         raise AnsibleUndefinedVariable(f"'{name}' is undefined")
     state = rotation.State.of(variables["rotate_state"]) if "rotate_state" in variables else None
-    found = rotation.use(name, variables[name], previous(variables).get(name, ""), state)
-    return asdict(found) | {"accounts": list(found.accounts)}
+    usage = rotation.use(name, variables[name], previous(variables).get(name, ""), state)
+    return asdict(usage) | {"accounts": list(usage.accounts)}
 
 
 @pass_context
@@ -72,10 +74,10 @@ def spare_accounts(names: Iterable[str]) -> list[str]:
 
 def _values(all_hostvars: Iterable[Variables]) -> dict[str, str]:
     """Collect the secrets from all hosts, because an inventory may give each host only those that it needs."""
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     for variables in all_hostvars:
-        found |= {name: str(variables[name]) for name in rotation.NAMES if name not in found and variables.get(name)}
-    return found
+        values |= {name: str(variables[name]) for name in rotation.NAMES if name not in values and variables.get(name)}
+    return values
 
 
 def state_of(hosts: Iterable[str], hostvars: Mapping[str, Variables]) -> dict[str, Any]:
@@ -107,12 +109,12 @@ def plan_of(variables: Context, state: Variables, which: str | list[str]) -> dic
     absent = rotation.absent_parts(groups, variables["rotate_tls"], bool(variables.get("tls_ca_file")))
     try:
         requested = rotation.parse_parts(which.split(",") if isinstance(which, str) else which, absent)
-        found = rotation.plan(rotation.State.of(state), requested)
+        rotation_plan = rotation.plan(rotation.State.of(state), requested)
     except ValueError as error:
         return {"refusal": str(error)}
     values = _values(variables["hostvars"][host] for host in variables["groups"]["canopsis"])
-    lacking = {name: digest(name, values[name]) for name in found.lacking}
-    return asdict(found) | {"lacking": lacking, "refusal": ""}
+    lacking = {name: digest(name, values[name]) for name in rotation_plan.lacking}
+    return asdict(rotation_plan) | {"lacking": lacking, "refusal": ""}
 
 
 def advanced(state: Variables, parts: Iterable[str], step: str, now: float) -> dict[str, Any]:

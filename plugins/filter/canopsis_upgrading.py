@@ -38,8 +38,8 @@ def _installed_packages(variables: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 def _own_mongod_version(variables: Mapping[str, Any]) -> str:
     """Return the version of the operator's own mongod; empty if the host uses the bundled one."""
-    found = re.search(r"v([\d.]+)", variables.get("mongodb_version", {}).get("stdout", ""))
-    return found[1] if found else ""
+    match = re.search(r"v([\d.]+)", variables.get("mongodb_version", {}).get("stdout", ""))
+    return match[1] if match else ""
 
 
 def _installed_host(name: str, variables: Mapping[str, Any]) -> canopsis_upgrade.Host:

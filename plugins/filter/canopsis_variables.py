@@ -213,7 +213,9 @@ def _given_settings(update: VariablesUpdate) -> dict[str, Any]:
     """Return the settings given with ``-e``. Those from encrypted files go to ``update.not_saved`` instead."""
     given = {str(name): value for name, value in load_extra_vars(DataLoader()).items() if not is_for_single_run(name)}
     arguments = context.CLIARGS.get("extra_vars", ())
-    plain_arguments = [each for each in arguments if not (each.startswith("@") and _is_encrypted(Path(each[1:])))]
+    plain_arguments = [
+        argument for argument in arguments if not (argument.startswith("@") and _is_encrypted(Path(argument[1:])))
+    ]
     if len(plain_arguments) < len(arguments):
         plain = _parse_arguments(plain_arguments)
         for name in [name for name in given if name not in plain or plain[name] != given[name]]:

@@ -108,51 +108,55 @@ def cache_gb(memory: int, roles: Iterable[str], max_gb: float = 0.0) -> float:
     return min(size, max_gb) if max_gb else size
 
 
-def check(found: HostResources, needed: HostRequirements) -> list[Finding]:
+def check(resources: HostResources, needed: HostRequirements) -> list[Finding]:
     """Compare a host's resources with its requirements, and return all errors and warnings."""
     groups = (_disk, _memory, _working_set, _ports, _system, _servers, _security)
-    return [finding for group in groups for finding in group(found, needed)]
+    return [finding for group in groups for finding in group(resources, needed)]
 
 
-def _disk(found: HostResources, needed: HostRequirements) -> list[Finding]:
+def _disk(resources: HostResources, needed: HostRequirements) -> list[Finding]:
     if "mongodb" not in needed.roles:
         return []
     what = f"disk of {needed.data_path}"
-    have = f"{found.free / GB:.1f} GB free and {found.held / GB:.1f} GB in use by it on {found.mount}"
-    if found.database and found.free < needed.running_gb * GB:
+    have = f"{resources.free / GB:.1f} GB free and {resources.held / GB:.1f} GB in use by it on {resources.mount}"
+    if resources.database and resources.free < needed.running_gb * GB:
         required = f"{needed.running_gb:g} GB free for an existing database"
-        return [Finding(found.name, what, have, required, "preflight_disk_running_gb")]
-    if not found.database and found.free + found.held < needed.disk_gb * GB:
-        return [Finding(found.name, what, have, f"{needed.disk_gb:g} GB", "preflight_disk_gb")]
+        return [Finding(resources.name, what, have, required, "preflight_disk_running_gb")]
+    if not resources.database and resources.free + resources.held < needed.disk_gb * GB:
+        return [Finding(resources.name, what, have, f"{needed.disk_gb:g} GB", "preflight_disk_gb")]
     return []
 
 
-def _memory(found: HostResources, needed: HostRequirements) -> list[Finding]:
+def _memory(resources: HostResources, needed: HostRequirements) -> list[Finding]:
     required = needed.memory_mb or required_memory_mb(needed.roles)
-    if found.memory >= required * MB:
+    if resources.memory >= required * MB:
         return []
     what = f"memory of {', '.join(needed.roles)}"
-    return [Finding(found.name, what, f"{found.memory // MB} MB", f"{required} MB", "preflight_memory_mb")]
+    return [Finding(resources.name, what, f"{resources.memory // MB} MB", f"{required} MB", "preflight_memory_mb")]
 
 
-def _working_set(found: HostResources, needed: HostRequirements) -> list[Finding]:
+def _working_set(resources: HostResources, needed: HostRequirements) -> list[Finding]:
     """Warn if MongoDB's working set does not fit in the memory that the other roles leave."""
     if "mongodb" not in needed.roles:
         return []
-    wanted = working_set(found.held, found.indexes, needed.read_share)
-    left = found.memory - required_memory_mb(role for role in needed.roles if role != "mongodb") * MB
+    wanted = working_set(resources.held, resources.indexes, needed.read_share)
+    left = resources.memory - required_memory_mb(role for role in needed.roles if role != "mongodb") * MB
     if wanted <= max(left, 0):
         return []
     required = f"{wanted / GB:.1f} GB: indexes and {needed.read_share:.0%} of the data"
     have = f"{max(left, 0) / GB:.1f} GB left by the other roles"
-    return [Finding(found.name, "working set of mongodb", have, required, "preflight_read_share", "warning")]
+    return [Finding(resources.name, "working set of mongodb", have, required, "preflight_read_share", "warning")]
 
 
-def _ports(found: HostResources, needed: HostRequirements) -> list[Finding]:
-    taken = [(needed.ports[each.port], each) for each in found.listeners if each.port in needed.ports and not each.ours]
+def _ports(resources: HostResources, needed: HostRequirements) -> list[Finding]:
+    taken = [
+        (needed.ports[listener.port], listener)
+        for listener in resources.listeners
+        if listener.port in needed.ports and not listener.ours
+    ]
     return [
-        Finding(found.name, f"port {each.port}", f"taken by {each.process}", "a free port", variable)
-        for variable, each in sorted(taken, key=lambda pair: pair[1].port)
+        Finding(resources.name, f"port {listener.port}", f"taken by {listener.process}", "a free port", variable)
+        for variable, listener in sorted(taken, key=lambda pair: pair[1].port)
     ]
 
 
@@ -217,22 +221,28 @@ def _dotted(version: Iterable[int]) -> str:
     return ".".join(map(str, version))
 
 
-def _system(found: HostResources, needed: HostRequirements) -> list[Finding]:
+def _system(resources: HostResources, needed: HostRequirements) -> list[Finding]:
     findings = []
-    needs_own_python = not found.runs_conda_forge
-    if needs_own_python and found.python < MIN_PYTHON:
+    needs_own_python = not resources.runs_conda_forge
+    if needs_own_python and resources.python < MIN_PYTHON:
         required = f"{_dotted(MIN_PYTHON)} or newer"
-        findings.append(Finding(found.name, "Python", _dotted(found.python), required, "ansible_python_interpreter"))
-    elif needs_own_python and not found.venv:
-        required = f"venv: {_install_command(found, 'python3-venv')}"
-        findings.append(Finding(found.name, "Python", "no venv", required, "packages of the host"))
-    if not (needed.installs_packages and found.package_manager):
-        for package in missing_packages(found, needed):
+        findings.append(
+            Finding(resources.name, "Python", _dotted(resources.python), required, "ansible_python_interpreter")
+        )
+    elif needs_own_python and not resources.venv:
+        required = f"venv: {_install_command(resources, 'python3-venv')}"
+        findings.append(Finding(resources.name, "Python", "no venv", required, "packages of the host"))
+    if not (needed.installs_packages and resources.package_manager):
+        for package in missing_packages(resources, needed):
             variable = "ansible_user" if package == "acl" else "packages of the host"
-            findings.append(Finding(found.name, package, "not installed", _install_command(found, package), variable))
-    if found.open_files < MIN_OPEN_FILES:
+            findings.append(
+                Finding(resources.name, package, "not installed", _install_command(resources, package), variable)
+            )
+    if resources.open_files < MIN_OPEN_FILES:
         required = f"{MIN_OPEN_FILES} (ulimit -Hn)"
-        findings.append(Finding(found.name, "open files", str(found.open_files), required, "limits of the host"))
+        findings.append(
+            Finding(resources.name, "open files", str(resources.open_files), required, "limits of the host")
+        )
     return findings
 
 

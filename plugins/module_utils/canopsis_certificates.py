@@ -46,13 +46,13 @@ class Step:
 
 def plan(
     wanted: Mapping[str, Collection[str]],
-    found: Mapping[str, HostCertificate | None],
+    existing: Mapping[str, HostCertificate | None],
     signer: str,
     policy: RenewalPolicy,
 ) -> list[Step]:
     """Return the certificates to issue. ``wanted`` has each host's names, and ``signer`` is the CA's fingerprint."""
     reasons = {
-        host: _renewal_reason(found.get(host), names, signer, policy)
+        host: _renewal_reason(existing.get(host), names, signer, policy)
         or ("its host is new" if host in policy.blank else "")
         for host, names in wanted.items()
     }
@@ -133,6 +133,6 @@ def ca_expiry_warning(ends: datetime, policy: RenewalPolicy, longest: timedelta)
 
 def extract_pem_blocks(text: str, key: bool) -> str:
     """Extract the private key from PEM text if ``key`` is true, and the certificates otherwise."""
-    found = [match[0] for match in _BLOCK.finditer(text) if (match[1].endswith("PRIVATE KEY")) is key]
-    found = [block for block in found if key or block.startswith("-----BEGIN CERTIFICATE-----")]
-    return "".join(f"{block}\n" for block in found)
+    blocks = [match[0] for match in _BLOCK.finditer(text) if (match[1].endswith("PRIVATE KEY")) is key]
+    blocks = [block for block in blocks if key or block.startswith("-----BEGIN CERTIFICATE-----")]
+    return "".join(f"{block}\n" for block in blocks)

@@ -41,33 +41,33 @@ def validate_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[
 def validate_engine_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
     """Validate ``engines_settings``, which must map engines of the chain to dictionaries of known keys."""
     names = [str(entry.get("name", "")) for entry in chain]
-    found = []
+    faults = []
     for name, overrides in settings.items():
         if name not in names:
-            found.append((f"unknown engine {name}", nearest(name, names)))
+            faults.append((f"unknown engine {name}", nearest(name, names)))
         elif not isinstance(overrides, Mapping) or not isinstance(overrides.get("options", {}), Mapping):
-            found.append((f"{name}: {overrides!r}", "a dictionary of overrides, in which options is a dictionary too"))
+            faults.append((f"{name}: {overrides!r}", "a dictionary of overrides, in which options is a dictionary too"))
         elif set(overrides) - set(SETTINGS):
             unknown_keys = ", ".join(sorted(map(str, set(overrides) - set(SETTINGS))))
-            found.append(
+            faults.append(
                 (f"{name} has {unknown_keys}", f"{', '.join(SETTINGS)}; instances in engines_instances, by process")
             )
-    return found
+    return faults
 
 
 def validate_instances(instances: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
     """Validate ``engines_instances``, which must map process names to positive counts."""
     processes = {str(entry.get("name", "")): str(entry.get("process", WORKER)) for entry in chain}
     known = sorted(set(processes.values()))
-    found = []
+    faults = []
     for process, count in instances.items():
         if process not in known and process in processes:
-            found.append((f"{process} is an engine", f"{processes[process]}, the process that it runs in"))
+            faults.append((f"{process} is an engine", f"{processes[process]}, the process that it runs in"))
         elif process not in known:
-            found.append((f"unknown process {process}", nearest(process, known)))
+            faults.append((f"unknown process {process}", nearest(process, known)))
         elif not _is_count(count):
-            found.append((f"instances of process {process}: {count!r}", "a whole number from 1"))
-    return found
+            faults.append((f"instances of process {process}: {count!r}", "a whole number from 1"))
+    return faults
 
 
 def _is_count(value: object) -> bool:

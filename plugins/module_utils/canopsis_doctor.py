@@ -24,29 +24,29 @@ def merge_findings(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[
     Hosts that did not respond come first, because they explain the findings of the others. Each host's findings keep
     their order. ``addresses`` maps host names to addresses.
     """
-    found: dict[tuple[str, ...], Finding] = {}
+    merged: dict[tuple[str, ...], Finding] = {}
     ranks: dict[tuple[str, ...], int] = {}
     for host, result in results.items():
         reported = _parse_findings(result)
         findings = [_no_response_finding(host, result)] if reported is None else reported
-        for position, each in enumerate(findings):
+        for position, finding in enumerate(findings):
             # Ignore numbers: hosts run the check at different times, so their counts and ages differ.
-            key = each["where"], re.sub(r"\b\d+\b", "", each["what"]), each["command"]
-            found.setdefault(key, {**each, "hosts": []})["hosts"].append(host)
+            key = finding["where"], re.sub(r"\b\d+\b", "", finding["what"]), finding["command"]
+            merged.setdefault(key, {**finding, "hosts": []})["hosts"].append(host)
             worst = min(SEVERITIES.index(later["severity"]) for later in findings[position:])
             ranks.setdefault(key, -1 if reported is None else worst)
-    return _group_by_cause([found[key] for key in sorted(found, key=ranks.__getitem__)], addresses)
+    return _group_by_cause([merged[key] for key in sorted(merged, key=ranks.__getitem__)], addresses)
 
 
 def _group_by_cause(findings: Sequence[Finding], addresses: Mapping[str, str]) -> list[Finding]:
     """Merge each finding into the one that explains it, if any."""
     kept: list[Finding] = []
-    for each in findings:
-        cause = _cause_of(each, findings, addresses)
+    for finding in findings:
+        cause = _cause_of(finding, findings, addresses)
         if cause:
-            cause["effects"] = [*cause["effects"], f"{each['where']}: {each['what']}"]
-            cause["severity"] = min(cause["severity"], each["severity"], key=SEVERITIES.index)
-        shown = cause or each
+            cause["effects"] = [*cause["effects"], f"{finding['where']}: {finding['what']}"]
+            cause["severity"] = min(cause["severity"], finding["severity"], key=SEVERITIES.index)
+        shown = cause or finding
         if not any(shown is other for other in kept):
             kept.append(shown)
     return kept
@@ -97,13 +97,13 @@ def _no_response_finding(host: str, result: Mapping[str, Any]) -> Finding:
 
 def text(findings: Sequence[Finding]) -> str:
     """Format doctor findings as a numbered list, each with its effects, advice and repair command."""
-    return "\n".join(line for each in enumerate(findings, 1) for line in _lines(*each)) or "all is well"
+    return "\n".join(line for numbered in enumerate(findings, 1) for line in _lines(*numbered)) or "all is well"
 
 
 def _lines(number: int, finding: Finding) -> Iterator[str]:
     hosts = ", ".join(finding["hosts"])
     yield f"{number}. [{finding['severity']}] {finding['where']}: {finding['what']} (from {hosts})"
-    yield from (f"   so: {each}" for each in finding["effects"])
+    yield from (f"   so: {effect}" for effect in finding["effects"])
     if finding["advice"]:
         yield f"   {finding['advice']}"
     if finding["command"]:

@@ -48,24 +48,25 @@ def parse(url: str, kind: str) -> dict[str, Any]:
     if not separator or scheme not in SCHEMES or SCHEMES[scheme][0] != kind:
         allowed = " or ".join(f"{name}://" for name, what in SCHEMES.items() if what[0] == kind)
         raise ValueError(f"has the wrong scheme; use {allowed}")
-    found = _URL.fullmatch(rest)
-    if not found or found["fragment"] is not None or "@" in f"{found['name']}{found['query']}":
+    match = _URL.fullmatch(rest)
+    if not match or match["fragment"] is not None or "@" in f"{match['name']}{match['query']}":
         raise ValueError(f"has a misplaced character; {ENCODING_HINT}")
-    credentials, at, addresses = found["cluster"].rpartition("@")
+    credentials, at, addresses = match["cluster"].rpartition("@")
     user, _, password = credentials.partition(":")
     if at and not (user and password):
         raise ValueError("has a user without a password; use user:password@ or neither")
-    options = _options(found["query"] or "", kind)
+    options = _options(match["query"] or "", kind)
     tls = options.get("tls", options.get("ssl"))
     if options.get("ssl", tls) != tls:
         raise ValueError("has different values for tls and ssl; use only tls")
     endpoint = {
         "hosts": [
-            _address(each, SCHEMES[scheme][1], number) for number, each in enumerate(addresses.split(","), start=1)
+            _address(address, SCHEMES[scheme][1], number)
+            for number, address in enumerate(addresses.split(","), start=1)
         ],
         "user": _decoded(user, "user"),
         "password": _decoded(password, "password"),
-        "name": _decoded((found["name"] or "").lstrip("/"), "virtual host" if kind == "amqp" else "database"),
+        "name": _decoded((match["name"] or "").lstrip("/"), "virtual host" if kind == "amqp" else "database"),
         "tls": SCHEMES[scheme][2] if tls is None else tls == "true",
         "options": options,
     }

@@ -84,7 +84,7 @@ def _with_final_newline(text: str | None) -> str:
 
 
 def plan(
-    wanted: Iterable[DesiredFile], found: Mapping[str, ExistingFile], prune: Iterable[str], present: Iterable[str]
+    wanted: Iterable[DesiredFile], existing: Mapping[str, ExistingFile], prune: Iterable[str], present: Iterable[str]
 ) -> Plan:
     """Return the changes that turn the existing files into the desired ones.
 
@@ -93,22 +93,22 @@ def plan(
     files = list(wanted)
     names = {file.path for file in files}
     patterns = list(prune)
-    unwanted = {path for path in present if path not in names and any(fnmatch(path, each) for each in patterns)}
-    write = tuple(file for file in files if found[file.path].content != file.content)
-    chmod = tuple(file for file in files if file not in write and found[file.path].mode != file.mode)
+    unwanted = {path for path in present if path not in names and any(fnmatch(path, pattern) for pattern in patterns)}
+    write = tuple(file for file in files if existing[file.path].content != file.content)
+    chmod = tuple(file for file in files if file not in write and existing[file.path].mode != file.mode)
     return Plan(write, chmod, tuple(sorted(unwanted)))
 
 
-def differences(steps: Plan, found: Mapping[str, ExistingFile]) -> list[dict[str, str]]:
+def differences(steps: Plan, existing: Mapping[str, ExistingFile]) -> list[dict[str, str]]:
     """Return the planned file changes in Ansible's diff format, with the content of secret files hidden."""
     shown = []
     for file in steps.write:
-        before, after = found[file.path].content or "", file.content
+        before, after = existing[file.path].content or "", file.content
         before = before.encode(errors="replace").decode()
         if file.secret:
             before, after = "(hidden)\n" if before else "", "(hidden, differs)\n"
         shown.append(_difference(file.path, before, after))
-    shown += [_difference(f.path, f"mode {found[f.path].mode:04o}\n", f"mode {f.mode:04o}\n") for f in steps.chmod]
+    shown += [_difference(f.path, f"mode {existing[f.path].mode:04o}\n", f"mode {f.mode:04o}\n") for f in steps.chmod]
     return shown + [_difference(path, "(present)\n", "") for path in steps.remove]
 
 

@@ -33,11 +33,11 @@ class ExpectedMembers:
 
 def check(reports: Mapping[str, HostReport], wanted: ExpectedMembers) -> list[Finding]:
     """Return the problems in the hosts' health reports. A problem that several hosts report appears once."""
-    found: dict[tuple[str, str], Finding] = {}
+    findings: dict[tuple[str, str], Finding] = {}
     for host, report in reports.items():
         for finding in _check_host(host, report, wanted):
-            found.setdefault((finding.check, finding.found), finding)
-    return list(found.values())
+            findings.setdefault((finding.check, finding.found), finding)
+    return list(findings.values())
 
 
 def _check_host(host: str, report: HostReport, wanted: ExpectedMembers) -> Iterator[Finding]:
@@ -68,8 +68,8 @@ def _members(members: Mapping[str, str] | None, wanted: ExpectedMembers) -> Iter
             )
     primaries = [member for member, state in members.items() if state == "primary"]
     if len(primaries) != 1:
-        found = f"{len(primaries)} primaries"
-        yield Finding("mongodb", "replica set", found, "one", "playbooks/recover.yml when most members are lost")
+        observed = f"{len(primaries)} primaries"
+        yield Finding("mongodb", "replica set", observed, "one", "playbooks/recover.yml when most members are lost")
 
 
 def _nodes(cluster: Mapping[str, Any] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
@@ -88,8 +88,8 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: ExpectedMembers) -> Iterat
     if cluster.get("partitions"):
         yield Finding("rabbitmq", "cluster", "it is split", "one cluster", "the network between the brokers")
     for alarm in cluster.get("alarms", ()):
-        found = f"alarm {alarm.get('type', alarm)} on {alarm.get('node', '?')}: publishers are blocked"
-        yield Finding("rabbitmq", "cluster", found, "no alarm", "memory and disk there")
+        observed = f"alarm {alarm.get('type', alarm)} on {alarm.get('node', '?')}: publishers are blocked"
+        yield Finding("rabbitmq", "cluster", observed, "no alarm", "memory and disk there")
 
 
 def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: ExpectedMembers) -> Iterator[Finding]:

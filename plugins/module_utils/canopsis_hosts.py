@@ -55,9 +55,9 @@ def broker_version(installed: str, policy: str, system: str) -> str:
     ``policy`` is the output of ``apt-cache policy``, and ``system`` is the distribution, such as ``debian 12``.
     """
     candidate = re.search(r"Candidate:\s*(?:\d+:)?(\d[\w.]*)", policy)
-    for found in (re.match(r"\d+\.\d+", installed), re.match(r"\d+\.\d+", candidate[1]) if candidate else None):
-        if found:
-            return found[0]
+    for match in (re.match(r"\d+\.\d+", installed), re.match(r"\d+\.\d+", candidate[1]) if candidate else None):
+        if match:
+            return match[0]
     return BROKER_OF_DEBIAN.get(system.partition(" ")[2], "")
 
 
@@ -73,31 +73,31 @@ def check(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> list[Findi
         _check_systems(seen, limits),
         _check_brokers(seen, limits),
     )
-    return [finding for found in rules for finding in found]
+    return [finding for findings in rules for finding in findings]
 
 
 def _check_names(seen: Mapping[str, HostFacts]) -> Iterator[Finding]:
-    for host, each in seen.items():
-        for name, addresses in each.names.items():
+    for host, facts in seen.items():
+        for name, addresses in facts.names.items():
             if not addresses:
                 yield Finding(host, f"name {name}", "unknown here", "an address", "canopsis_address or /etc/hosts")
             elif not any(ip_address(address).version == IPV4 for address in addresses):
                 needed = "an IPv4 address: the servers listen only on IPv4"
                 yield Finding(host, f"name {name}", ", ".join(addresses), needed, "canopsis_address or /etc/hosts")
-    for name in sorted({name for each in seen.values() for name in each.names}):
+    for name in sorted({name for facts in seen.values() for name in facts.names}):
         yield from _check_name_agreement(
-            name, {host: _reachable(each.names.get(name, ())) for host, each in seen.items()}
+            name, {host: _reachable(facts.names.get(name, ())) for host, facts in seen.items()}
         )
 
 
 def _reachable(addresses: Iterable[str]) -> tuple[str, ...]:
     """Return the IPv4 addresses that are not loopback. Debian resolves a host's own name to 127.0.1.1."""
-    found = ((address, ip_address(address)) for address in addresses)
-    return tuple(sorted(address for address, read in found if read.version == IPV4 and not read.is_loopback))
+    parsed = ((address, ip_address(address)) for address in addresses)
+    return tuple(sorted(address for address, read in parsed if read.version == IPV4 and not read.is_loopback))
 
 
-def _check_name_agreement(name: str, found: Mapping[str, tuple[str, ...]]) -> Iterator[Finding]:
-    known = {host: addresses for host, addresses in found.items() if addresses}
+def _check_name_agreement(name: str, addresses_by_host: Mapping[str, tuple[str, ...]]) -> Iterator[Finding]:
+    known = {host: addresses for host, addresses in addresses_by_host.items() if addresses}
     common = set.intersection(*(set(addresses) for addresses in known.values())) if known else set()
     if known and not common:
         text = "; ".join(f"{', '.join(addresses)} on {host}" for host, addresses in sorted(known.items()))
@@ -108,23 +108,23 @@ def _check_name_agreement(name: str, found: Mapping[str, tuple[str, ...]]) -> It
 
 def _check_loopback_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     """Report hosts whose own name resolves to a loopback address that their servers do not listen on."""
-    for host, each in seen.items():
+    for host, facts in seen.items():
         name, listens = limits.addresses.get(host, ""), limits.listens.get(host, ())
-        own = set(each.names.get(name, ()))
+        own = set(facts.names.get(name, ()))
         listens_on_own_address = bool(own & set(listens) or set(WILDCARD_ADDRESSES) & set(listens))
         if own and listens and not listens_on_own_address and not _reachable(own):
-            found = f"{', '.join(sorted(own))} here, and its servers listen on {', '.join(listens)} only"
+            observed = f"{', '.join(sorted(own))} here, and its servers listen on {', '.join(listens)} only"
             needed = f"{listens[0]} for {name} in its own /etc/hosts"
-            yield Finding(host, f"name {name}", found, needed, "canopsis_listen or /etc/hosts")
+            yield Finding(host, f"name {name}", observed, needed, "canopsis_listen or /etc/hosts")
 
 
 def _check_hostnames(seen: Mapping[str, HostFacts]) -> Iterator[Finding]:
     """Report duplicate hostnames. Engines claim partitions by hostname, and metrics are attributed by it."""
-    for host, each in seen.items():
-        others = [other for other in seen if other != host and seen[other].hostname == each.hostname]
-        if each.hostname and others:
-            found = f"{each.hostname}, as {', '.join(others)}"
-            yield Finding(host, "hostname", found, "a unique name (hostnamectl set-hostname)", "name of the host")
+    for host, facts in seen.items():
+        others = [other for other in seen if other != host and seen[other].hostname == facts.hostname]
+        if facts.hostname and others:
+            observed = f"{facts.hostname}, as {', '.join(others)}"
+            yield Finding(host, "hostname", observed, "a unique name (hostnamectl set-hostname)", "name of the host")
 
 
 def _check_node_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
@@ -132,8 +132,8 @@ def _check_node_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -
     for host, node in limits.nodes.items():
         held = seen[host].nodes if host in seen else ()
         if held and node not in held:
-            found = f"{node}, but the data here belongs to {', '.join(held)}"
-            yield Finding(host, "node name", found, "its old name", "rabbitmq_nodename, or the name of the host")
+            observed = f"{node}, but the data here belongs to {', '.join(held)}"
+            yield Finding(host, "node name", observed, "its old name", "rabbitmq_nodename, or the name of the host")
 
 
 def _check_name_case(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
@@ -141,34 +141,34 @@ def _check_name_case(seen: Mapping[str, HostFacts], limits: SiteRequirements) ->
 
     DNS ignores case, but MongoDB and RabbitMQ clusters do not.
     """
-    known = {name for each in seen.values() for name in each.known}
+    known = {name for facts in seen.values() for name in facts.known}
     for address in sorted(set(limits.addresses.values()) - known):
         for old in sorted(name for name in known if name.lower() == address.lower()):
-            found = f"{address}, which the running site knows as {old}"
-            yield Finding("inventory", "name", found, "the same upper and lower case", "name of the host")
+            observed = f"{address}, which the running site knows as {old}"
+            yield Finding("inventory", "name", observed, "the same upper and lower case", "name of the host")
 
 
 def _check_clocks(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
-    for host, each in seen.items():
-        if each.offset > limits.clock_seconds:
-            have, need = f"{each.offset:.0f} s from the controller's", f"at most {limits.clock_seconds:g} s (use NTP)"
+    for host, facts in seen.items():
+        if facts.offset > limits.clock_seconds:
+            have, need = f"{facts.offset:.0f} s from the controller's", f"at most {limits.clock_seconds:g} s (use NTP)"
             yield Finding(host, "clock", have, need, "preflight_clock_seconds")
 
 
 def _check_systems(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
-    for host, each in seen.items():
-        if limits.systems and each.system not in limits.systems:
-            yield Finding(host, "system", each.system or "unknown", " or ".join(limits.systems), "preflight_systems")
+    for host, facts in seen.items():
+        if limits.systems and facts.system not in limits.systems:
+            yield Finding(host, "system", facts.system or "unknown", " or ".join(limits.systems), "preflight_systems")
 
 
 def _check_brokers(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
-    versions = {host: each.broker for host, each in sorted(seen.items()) if each.broker}
-    moving = [] if limits.upgrading else [host for host, each in sorted(seen.items()) if each.moving]
+    versions = {host: facts.broker for host, facts in sorted(seen.items()) if facts.broker}
+    moving = [] if limits.upgrading else [host for host, facts in sorted(seen.items()) if facts.moving]
     for host in moving:
         yield Finding(host, "RabbitMQ", "an unfinished move to a new cluster", "run the upgrade again", "-")
     if len(set(versions.values())) > 1 and not (moving or limits.upgrading):
-        found = ", ".join(f"{version} on {host}" for host, version in versions.items())
-        yield Finding("inventory", "RabbitMQ", found, _advise_single_release(versions), "group rabbitmq")
+        observed = ", ".join(f"{version} on {host}" for host, version in versions.items())
+        yield Finding("inventory", "RabbitMQ", observed, _advise_single_release(versions), "group rabbitmq")
     for host, version in versions.items():
         if limits.mirrored and _parts(version) > LAST_MIRRORED:
             needed = "quorum: RabbitMQ 4.0 and later have no mirrored queues"

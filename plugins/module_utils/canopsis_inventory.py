@@ -154,12 +154,12 @@ class Inventory:
 def options_of(specs: Iterable[Mapping[str, Any]]) -> dict[str, Option]:
     """Return the type and choices of every variable, from the roles' argument_specs and the site-wide list."""
     # URLs count as secrets, because they can contain a password.
-    found = {name: Option(kind, secret=name.endswith("_url")) for name, kind in SITE.items()}
+    options = {name: Option(kind, secret=name.endswith("_url")) for name, kind in SITE.items()}
     for spec in specs:
         for entry in spec["argument_specs"].values():
             for name, declared in entry["options"].items():
-                found[name] = Option(declared["type"], _choices(declared), bool(declared.get("no_log")))
-    return found
+                options[name] = Option(declared["type"], _choices(declared), bool(declared.get("no_log")))
+    return options
 
 
 def _choices(declared: Mapping[str, Any]) -> tuple[str, ...]:
@@ -219,8 +219,8 @@ def _unknown(host: str, name: str, options: Mapping[str, Option]) -> Finding:
     if meant:
         level = "warning" if meant.startswith((GATEWAY, *SHARED_PREFIXES)) else "error"
         return Finding(host, "variable", f"unknown variable {name}", f"did you mean {meant}?", name, level)
-    found = f"{name} is not read by any role"
-    return Finding(host, "variable", found, "a name without a Canopsis prefix", name, "warning")
+    observed = f"{name} is not read by any role"
+    return Finding(host, "variable", observed, "a name without a Canopsis prefix", name, "warning")
 
 
 def _check_templating(inventory: Inventory) -> Iterator[Finding]:
@@ -235,8 +235,8 @@ def _check_values(inventory: Inventory) -> Iterator[Finding]:
             option = inventory.options.get(name)
             wanted = validate_value(name, value, option) if option else ""
             if option and wanted:
-                found = "another value" if option.secret else f"{value!r}"
-                yield Finding(host, "variable", found, wanted, name)
+                observed = "another value" if option.secret else f"{value!r}"
+                yield Finding(host, "variable", observed, wanted, name)
 
 
 def address_of(host: str, variables: Mapping[str, Any]) -> str:
@@ -266,8 +266,8 @@ def _check_addresses(inventory: Inventory) -> Iterator[Finding]:
     for host, address in addresses.items():
         others = [other for other in addresses if other != host and addresses[other] == address]
         if others:
-            found = f"{address}, as {', '.join(others)}"
-            yield Finding(host, "address", found, "a unique address", "canopsis_address")
+            observed = f"{address}, as {', '.join(others)}"
+            yield Finding(host, "address", observed, "a unique address", "canopsis_address")
         elif len(addresses) > 1 and LOOPBACK.match(address):
             yield Finding(host, "address", address, "an address that other hosts reach", "canopsis_address")
         elif not inventory.of(host).get("canopsis_address") and not is_address(address):
@@ -285,9 +285,9 @@ def _check_node_names(inventory: Inventory) -> Iterator[Finding]:
             yield Finding(host, "node name", name, needed, "canopsis_address")
     dotted = sorted(host for host, name in names.items() if "." in name)
     if dotted and len(dotted) < len(names):
-        found = f"with dots on {', '.join(dotted)}, without on {', '.join(sorted(set(names) - set(dotted)))}"
+        observed = f"with dots on {', '.join(dotted)}, without on {', '.join(sorted(set(names) - set(dotted)))}"
         needed = "long and short names cannot be mixed. Use full names or addresses on all hosts"
-        yield Finding("inventory", "node names", found, needed, "canopsis_address")
+        yield Finding("inventory", "node names", observed, needed, "canopsis_address")
 
 
 def _check_ports(inventory: Inventory) -> Iterator[Finding]:
@@ -327,7 +327,7 @@ def _check_listen_addresses(inventory: Inventory) -> Iterator[Finding]:
         for host in inventory.members(group) if len(inventory.hosts) > 1 else ():
             name = own if own in inventory.of(host) else "canopsis_listen"
             listen = str(inventory.of(host).get(name, ""))
-            if all(re.match(r"localhost$|127\.|::1$", each) for each in listen.split(",")):
+            if all(re.match(r"localhost$|127\.|::1$", address) for address in listen.split(",")):
                 needed = f"0.0.0.0, or an address that other hosts reach {group} by"
                 yield Finding(host, "listen", f"{group} on {listen}", needed, name)
 
@@ -337,22 +337,26 @@ def _check_single_host_settings(inventory: Inventory) -> Iterator[Finding]:
     many = inventory.hosts if len(inventory.hosts) > 1 else []
     local = [host for host in many if inventory.of(host).get("ansible_connection") == "local"]
     if len(local) > 1:
-        found = f"{', '.join(local)} are all this machine"
-        yield Finding("inventory", "connection", found, "ssh, with one machine per host", "ansible_connection")
+        observed = f"{', '.join(local)} are all this machine"
+        yield Finding("inventory", "connection", observed, "ssh, with one machine per host", "ansible_connection")
     generating = [
         host for host in many if str(inventory.of(host).get(GENERATE_SECRETS)).lower() in ("true", "yes", "on")
     ]
     if generating:
         needed = "false: `canopsis-deploy secrets init` makes them once for all hosts"
-        found = f"each of {len(generating)} hosts would generate different secrets"
-        yield Finding("inventory", "secrets", found, needed, GENERATE_SECRETS)
+        observed = f"each of {len(generating)} hosts would generate different secrets"
+        yield Finding("inventory", "secrets", observed, needed, GENERATE_SECRETS)
 
 
 def _check_tiers(inventory: Inventory) -> Iterator[Finding]:
     if inventory.members("webserver") and not inventory.members("engines"):
-        found = "webserver without engines"
+        observed = "webserver without engines"
         yield Finding(
-            "inventory", "tiers", found, "a host in group engines: without one no event is processed", "group engines"
+            "inventory",
+            "tiers",
+            observed,
+            "a host in group engines: without one no event is processed",
+            "group engines",
         )
     users = [tier for tier in CLIENT_TIERS if inventory.members(tier)]
     for group, (variable, kind) in URLS.items():
@@ -409,8 +413,8 @@ def _check_site_wide_variables(inventory: Inventory) -> Iterator[Finding]:
             if name in inventory.of(host):
                 by_value.setdefault(str(inventory.of(host)[name]), []).append(host)
         if len(by_value) > 1:
-            found = " / ".join(", ".join(hosts) for hosts in by_value.values())
-            yield Finding("inventory", "variable", f"differs between {found}", "one value for all hosts", name)
+            observed = " / ".join(", ".join(hosts) for hosts in by_value.values())
+            yield Finding("inventory", "variable", f"differs between {observed}", "one value for all hosts", name)
 
 
 def _check_chain(inventory: Inventory) -> Iterator[Finding]:
@@ -419,7 +423,7 @@ def _check_chain(inventory: Inventory) -> Iterator[Finding]:
         given = variables.get("engines_chain", inventory.chain)
         chain = [entry for entry in given if isinstance(entry, dict)] if isinstance(given, list) else []
         settings, instances = (
-            dict(found) if isinstance(found := variables.get(name, {}), Mapping) else {}
+            dict(setting) if isinstance(setting := variables.get(name, {}), Mapping) else {}
             for name in ("engines_settings", "engines_instances")
         )
         names = {str(entry.get("name")) for entry in inventory.chain} | set(map(str, variables.get("engines_own", ())))
@@ -433,15 +437,15 @@ def _check_chain(inventory: Inventory) -> Iterator[Finding]:
 
 
 def _chain_findings(variable: str, wrong: Iterable[tuple[str, str]]) -> Iterator[Finding]:
-    for found, needed in wrong:
-        yield Finding("inventory", "engines", found, needed, variable)
+    for observed, needed in wrong:
+        yield Finding("inventory", "engines", observed, needed, variable)
 
 
 def _check_types_db(inventory: Inventory) -> Iterator[Finding]:
     for host in dict.fromkeys((*inventory.members("engines"), *inventory.members("collectd"))):
         given = inventory.of(host).get("collectd_types_db", [])
-        for found, needed in validate_types_db(given if isinstance(given, list) else []):
-            yield Finding("inventory", "types.db", found, needed, "collectd_types_db")
+        for observed, needed in validate_types_db(given if isinstance(given, list) else []):
+            yield Finding("inventory", "types.db", observed, needed, "collectd_types_db")
 
 
 def _check_archive(inventory: Inventory) -> Iterator[Finding]:

@@ -39,13 +39,13 @@ def active_value(text: str) -> str:
 
 def settings_to_change(version: str, present: Mapping[str, str]) -> dict[str, str]:
     """Return the kernel settings that must change, by path. ``present`` holds the current content of each file."""
-    found = {path: active_value(text) for path, text in present.items()}
+    active = {path: active_value(text) for path, text in present.items()}
     return {
         path: value
         for path, value in recommended_settings(version).items()
-        if path in found
-        and found[path] != value
-        and not (path in MINIMUM_SETTINGS and found[path].isdecimal() and int(found[path]) >= int(value))
+        if path in active
+        and active[path] != value
+        and not (path in MINIMUM_SETTINGS and active[path].isdecimal() and int(active[path]) >= int(value))
     }
 
 

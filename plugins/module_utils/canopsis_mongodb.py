@@ -428,8 +428,8 @@ class ReplicaSet:
 
     def _plan_user_changes(self, admin: Any, users: dict[str, Any]) -> list[tuple[str, str]]:  # noqa: ANN401
         """Return ``(action, name)`` for each MongoDB user that must be created, updated or deleted."""
-        found = admin.command("usersInfo", 1)["users"]
-        present = [Account(u["user"], tuple(f"{r['role']}@{r['db']}" for r in u["roles"])) for u in found]
+        existing_users = admin.command("usersInfo", 1)["users"]
+        present = [Account(u["user"], tuple(f"{r['role']}@{r['db']}" for r in u["roles"])) for u in existing_users]
         known = {account.name for account in present}
         primary = self.primary()
         refused = [n for n, u in users.items() if n in known and not self.surely_logs_in(primary, n, u["password"])]

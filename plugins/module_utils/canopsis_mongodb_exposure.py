@@ -17,15 +17,15 @@ OLDEST_MAINTAINED_SERIES = (7, 0)
 
 def describe_vulnerability(version: str) -> str:
     """Describe the known security problem of a MongoDB version, or return '' if it has none."""
-    found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
-    if not found:
+    match = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
+    if not match:
         return ""
-    major, minor, patch = map(int, found.groups())
+    major, minor, patch = map(int, match.groups())
     if (major, minor) < OLDEST_MAINTAINED_SERIES:
-        return f"{found[0]} no longer gets security fixes"
+        return f"{match[0]} no longer gets security fixes"
     fixed_patch = FIRST_FIXED_PATCH.get((major, minor), 0)
     if patch < fixed_patch:
-        return f"{found[0]} can be crashed without a login (CVE-2026-9740, fixed in {major}.{minor}.{fixed_patch})"
+        return f"{match[0]} can be crashed without a login (CVE-2026-9740, fixed in {major}.{minor}.{fixed_patch})"
     return ""
 
 
@@ -47,7 +47,7 @@ def choose_listen_address(
         configured: The ``bindIp`` that the member has now; empty on a new host.
     """
     here = _ipv4_only(resolved_here)
-    external_here = {each for each in here if not ip_address(each).is_loopback}
+    external_here = {address for address in here if not ip_address(address).is_loopback}
     if external_here:
         # The address of a NAT gateway or a load balancer is on no interface, and cannot be bound.
         return address if external_here.issubset(interfaces) else ALL_ADDRESSES
@@ -57,9 +57,9 @@ def choose_listen_address(
     # Debian resolves a host's own name to 127.0.1.1, so only the other hosts know its real address.
     if resolved_elsewhere is None:
         return configured.removesuffix(f",{LOOPBACK}") or ALL_ADDRESSES
-    external = {each for each in _ipv4_only(resolved_elsewhere) if not ip_address(each).is_loopback}
+    external = {address for address in _ipv4_only(resolved_elsewhere) if not ip_address(address).is_loopback}
     return ",".join([*sorted(external), address]) if external.issubset(interfaces) else ALL_ADDRESSES
 
 
 def _ipv4_only(addresses: Iterable[str]) -> set[str]:
-    return {each for each in addresses if re.fullmatch(r"\d+(\.\d+){3}", each)}
+    return {address for address in addresses if re.fullmatch(r"\d+(\.\d+){3}", address)}

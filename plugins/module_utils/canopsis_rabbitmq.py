@@ -158,7 +158,7 @@ def site_policies(mode: str, nodes: int, own: Sequence[Mapping[str, Any]]) -> li
         "priority": -1,
         "apply-to": "queues",
     }
-    return [delivery_policy, *({**each, "definition": _definition(each)} for each in own)]
+    return [delivery_policy, *({**policy, "definition": _definition(policy)} for policy in own)]
 
 
 def _definition(policy: Mapping[str, Any]) -> dict[str, Any]:

@@ -189,11 +189,11 @@ def find_stopped_replicas(queues: QueueReplicas, running: Collection[str]) -> di
 
     Such a queue has fewer replicas than it appears to have, and may lose its majority when a node is removed.
     """
-    found: dict[str, list[Queue]] = {}
+    by_node: dict[str, list[Queue]] = {}
     for queue, nodes in sorted(queues.silent.items()):
         for node in set(nodes) & set(running):
-            found.setdefault(node, []).append(queue)
-    return {node: tuple(found[node]) for node in sorted(found)}
+            by_node.setdefault(node, []).append(queue)
+    return {node: tuple(by_node[node]) for node in sorted(by_node)}
 
 
 def _revive_steps(queues: QueueReplicas, seed: Node) -> list[Step]:

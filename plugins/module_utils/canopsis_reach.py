@@ -54,7 +54,9 @@ def explain_failed_inspection(host: str, result: Mapping[str, Any], user: str) -
     text = NOISE.sub("", " ".join(output.split())) or "no reason was given"
     cases = SSH if result.get("unreachable") else FAILED
     matches = ((re.search(case[0], text, re.IGNORECASE), case[1], case[2]) for case in cases)
-    names, needed, variable = next((each[0].groupdict(), each[1], each[2]) for each in matches if each[0])
+    names, needed, variable = next(
+        (attempt[0].groupdict(), attempt[1], attempt[2]) for attempt in matches if attempt[0]
+    )
     check = "reach" if result.get("unreachable") else "look"
     ssh_user = user or "your own user name here (no ansible_user is set)"
     return [Finding(host, check, _tail(text), needed.format(user=ssh_user, **names), variable)]

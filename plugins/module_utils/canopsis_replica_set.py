@@ -174,7 +174,7 @@ def _additions(addresses: Sequence[str], primary: str, votes: int) -> list[Step]
 
 
 def _plan_growth(observed: Sequence[Member], primary: Member) -> Plan:
-    reachable = sorted((m for m in observed if m.wanted and m.reachable), key=lambda each: each.address)
+    reachable = sorted((m for m in observed if m.wanted and m.reachable), key=lambda member: member.address)
     known = primary.config
     free_votes = MAX_VOTING_MEMBERS - len(primary.config) + len(primary.voteless)
     unsynced = [m.address for m in reachable if m.address in known and not m.well and m.address not in primary.voteless]

@@ -95,7 +95,7 @@ def observe(records: Iterable[Record], new: Mapping[str, str], previous: Mapping
 
     Raises ValueError if they conflict.
     """
-    record = max(records, key=lambda each: each.number, default=Record())
+    record = max(records, key=lambda candidate: candidate.number, default=Record())
     pairs = {name: _digest_pair(name, old, new) for name, old in sorted(previous.items())}
     for name, pair in pairs.items():
         retired_pair = record.retired.get(name, pair)
@@ -122,12 +122,12 @@ def _digest_pair(name: str, old: object, new: Mapping[str, str]) -> list[str]:
 
 def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> dict[str, str]:
     """Return the secret groups that this site cannot rotate, such as certificates without TLS, each with the reason."""
-    found = {part: f"the group {group} has no host" for part, group in _GROUPS.items() if group not in groups}
+    reasons = {part: f"the group {group} has no host" for part, group in _GROUPS.items() if group not in groups}
     if own_certificates:
-        found |= dict.fromkeys(
+        reasons |= dict.fromkeys(
             TLS_PARTS, "tls_ca_file names your own certificates; docs/tls.md says how to replace them"
         )
-    return found if tls else found | dict.fromkeys(TLS_PARTS, "canopsis_tls is off")
+    return reasons if tls else reasons | dict.fromkeys(TLS_PARTS, "canopsis_tls is off")
 
 
 def parse_parts(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:

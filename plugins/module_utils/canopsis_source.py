@@ -37,14 +37,14 @@ def locate_part(part: str, source: Path) -> Path:
 
 def files_of(source: Path, parts: Iterable[str] = PARTS) -> dict[str, Path]:
     """Return the source files to archive, sorted by their name in the archive, without ``__pycache__``."""
-    found: dict[str, Path] = {}
+    files: dict[str, Path] = {}
     for part in parts:
         place = locate_part(part, source)
         for path in [place] if place.is_file() else place.rglob("*"):
             name = Path(part, path.relative_to(place))
             if path.is_file() and "__pycache__" not in name.parts and name.parts[: len(SHARE)] != SHARE:
-                found[name.as_posix()] = path
-    return dict(sorted(found.items()))
+                files[name.as_posix()] = path
+    return dict(sorted(files.items()))
 
 
 def pack(source: Path) -> bytes:

@@ -12,10 +12,10 @@ UP = ("RUNNING", "STARTING")
 
 def program_of(path: str) -> str:
     """Return the supervisord program that a configuration file belongs to, or '' for any other file."""
-    found = re.fullmatch(r"etc/(engines|supervisord\.d)/([^/]+)\.conf", path)
-    if not found:
+    match = re.fullmatch(r"etc/(engines|supervisord\.d)/([^/]+)\.conf", path)
+    if not match:
         return ""
-    return f"engine-{found[2]}" if found[1] == "engines" else found[2]
+    return f"engine-{match[2]}" if match[1] == "engines" else match[2]
 
 
 @dataclass(frozen=True)

@@ -19,10 +19,10 @@ def validate_types_db(given: Iterable[object]) -> list[Problem]:
     """Validate ``collectd_types_db``, a list of entries with a name and a content, and return the errors."""
     entries = list(given)
     names = [str(entry.get("name")) for entry in entries if isinstance(entry, Mapping)]
-    found = [(f"{name} stands {count} times", "each name once") for name, count in Counter(names).items() if count > 1]
+    faults = [(f"{name} stands {count} times", "each name once") for name, count in Counter(names).items() if count > 1]
     for entry in entries:
-        found += _wrong_entry(entry)
-    return found
+        faults += _wrong_entry(entry)
+    return faults
 
 
 def _wrong_entry(entry: object) -> Iterator[Problem]:

@@ -113,20 +113,20 @@ class Plan:
 
     def schedule(self, hosts: Iterable[Host], packages: Iterable[str]) -> list[Host]:
         """Add the ``packages`` that have a new release to the upgrade plan, and return the affected hosts."""
-        found = [(host, [name for name in packages if host.changes(name)]) for host in hosts]
-        for host, names in found:
+        changes_by_host = [(host, [name for name in packages if host.changes(name)]) for host in hosts]
+        for host, names in changes_by_host:
             self.switch[host.name] += names
-        return [host for host, names in found if names]
+        return [host for host, names in changes_by_host if names]
 
-    def block(self, host: str, check: str, found: str, needed: str, variable: str = "-") -> None:
+    def block(self, host: str, check: str, observed: str, needed: str, variable: str = "-") -> None:
         """Record a finding that blocks the upgrade."""
-        self.findings.append(Finding(host, check, found, needed, variable))
+        self.findings.append(Finding(host, check, observed, needed, variable))
 
 
 def version(release: str) -> Version:
     """Return the leading version numbers of a release name, such as ``(7, 0, 2)`` for ``7.0.2-1``."""
-    found = re.match(r"[\d.]*\d", release)
-    return tuple(map(int, found[0].split("."))) if found else ()
+    match = re.match(r"[\d.]*\d", release)
+    return tuple(map(int, match[0].split("."))) if match else ()
 
 
 def _dotted(numbers: Version) -> str:
@@ -244,8 +244,8 @@ def _plan_package_rollback(draft: Plan, host: Host, package: str) -> None:
     if not before:
         draft.block(host.name, package, f"no release before {current}", "a package that was updated", "upgrade_back")
     elif version(current)[:series_length] != version(before)[:series_length]:
-        found = f"{_dotted(version(before))} cannot use what {_dotted(version(current))} stored"
-        draft.block(host.name, package, found, "a new site, and the backup restored there", "upgrade_back")
+        observed = f"{_dotted(version(before))} cannot use what {_dotted(version(current))} stored"
+        draft.block(host.name, package, observed, "a new site, and the backup restored there", "upgrade_back")
     draft.switch[host.name].append(package)
 
 
@@ -257,8 +257,10 @@ def _check_database_health(host: Host) -> Iterator[Finding]:
             host.name, "MongoDB", host.database["trouble"], "healthy members: run canopsis-deploy doctor", "-"
         )
     elif host.database["lag"] > MAX_LAG_SECONDS:
-        found = f"{host.database['lag']:.0f} s behind the primary"
-        yield Finding(host.name, "MongoDB", found, f"at most {MAX_LAG_SECONDS:g} s: wait until it has caught up", "-")
+        observed = f"{host.database['lag']:.0f} s behind the primary"
+        yield Finding(
+            host.name, "MongoDB", observed, f"at most {MAX_LAG_SECONDS:g} s: wait until it has caught up", "-"
+        )
 
 
 def _check_broker_health(host: Host) -> Iterator[Finding]:
@@ -303,8 +305,8 @@ def _plan_database(draft: Plan, hosts: Sequence[Host]) -> None:
     if not hosts:
         return
     databases = [host.database or {} for host in hosts]
-    running = [version(each["version"])[0] for each in databases]
-    compatible = min(version(each["compatibility"])[0] for each in databases)
+    running = [version(database["version"])[0] for database in databases]
+    compatible = min(version(database["compatibility"])[0] for database in databases)
     offered = {version(host.offered.get("mongodb") or host.offered["mongod"])[0] for host in hosts}
     target = max(offered)
     bundled = all("mongodb" in host.offered for host in hosts)
@@ -317,11 +319,11 @@ def _plan_database(draft: Plan, hosts: Sequence[Host]) -> None:
     skips_a_series = target > compatible + 1 and not has_intermediate_release
     if hosts_disagree or is_downgrade or skips_a_series:
         offered_text = " and ".join(f"{series}.0" for series in sorted(offered))
-        found = f"{max(running)}.0 with data of {compatible}.0, offered {offered_text}"
+        observed = f"{max(running)}.0 with data of {compatible}.0, offered {offered_text}"
         newest_allowed = max(*running, compatible + 1)
         allowed = " or ".join(f"{series}.0" for series in range(max(running), newest_allowed + 1))
         needed = f"{allowed} on all: one series at a time, never back"
-        draft.block("inventory", "MongoDB", found, needed, "mongodb_archive")
+        draft.block("inventory", "MongoDB", observed, needed, "mongodb_archive")
         return
 
     for series in range(compatible + 1, target + 1):
@@ -361,11 +363,11 @@ def _plan_broker(draft: Plan, hosts: Sequence[Host], *, mirrored: bool) -> None:
     move_is_unfinished = any(host.moving for host in hosts)
     skips_required_series = current < (3, 13) < target
     if oldest_offered < current:
-        found = f"{_dotted(current)}, offered {_dotted(oldest_offered)}"
-        draft.block(lagging_hosts or "inventory", "RabbitMQ", found, _describe_allowed_hops(current))
+        observed = f"{_dotted(current)}, offered {_dotted(oldest_offered)}"
+        draft.block(lagging_hosts or "inventory", "RabbitMQ", observed, _describe_allowed_hops(current))
     elif lagging_hosts and move_is_unfinished:
-        found = f"an unfinished move to {_dotted(target)}"
-        draft.block(lagging_hosts, "RabbitMQ", found, "the source that the move began with", "canopsis_servers")
+        observed = f"an unfinished move to {_dotted(target)}"
+        draft.block(lagging_hosts, "RabbitMQ", observed, "the source that the move began with", "canopsis_servers")
     elif lagging_hosts:
         draft.notes.append(
             f"RabbitMQ stays at {_dotted(current)}: {_dotted(target)} is not offered on {lagging_hosts} yet."
@@ -377,8 +379,8 @@ def _plan_broker(draft: Plan, hosts: Sequence[Host], *, mirrored: bool) -> None:
     elif current == target or target in BROKER_HOPS.get(current, ()):
         _plan_rolling_broker(draft, hosts, final=current != target)
     else:
-        found = f"{_dotted(current)}, offered {_dotted(target)}"
-        draft.block("inventory", "RabbitMQ", found, _describe_allowed_hops(current))
+        observed = f"{_dotted(current)}, offered {_dotted(target)}"
+        draft.block("inventory", "RabbitMQ", observed, _describe_allowed_hops(current))
 
 
 def _describe_allowed_hops(series: Version) -> str:
@@ -431,8 +433,8 @@ def _choose_first_broker(draft: Plan, old: Sequence[Host]) -> str:
     """
     candidates = [host for host in old if not _queue_names(host, "classic")]
     if not candidates:
-        found = "; ".join(f"{_queue_names(host, 'classic')} on {host.name}" for host in old)
-        draft.block("inventory", "RabbitMQ", f"classic queues: {found}", "one broker without any: delete them there")
+        observed = "; ".join(f"{_queue_names(host, 'classic')} on {host.name}" for host in old)
+        draft.block("inventory", "RabbitMQ", f"classic queues: {observed}", "one broker without any: delete them there")
     return next((host.name for host in candidates), "")
 
 
@@ -473,8 +475,8 @@ def _check_system_upgrade(draft: Plan, host: System) -> None:
     elif not host.begun and (host.outdated or not host.deployed):
         draft.block(host.name, "Canopsis", "another release than the controller's", "canopsis-deploy upgrade first")
     elif host.bundle is not None and NEW_SYSTEM not in host.bundle:
-        found = f"a bundle for {', '.join(sorted(host.bundle)) or 'no system'}"
-        draft.block(host.name, "bundle", found, f"one that was made on {NEW_SYSTEM}", "canopsis_bundle")
+        observed = f"a bundle for {', '.join(sorted(host.bundle)) or 'no system'}"
+        draft.block(host.name, "bundle", observed, f"one that was made on {NEW_SYSTEM}", "canopsis_bundle")
 
 
 def text(draft: Plan) -> str:

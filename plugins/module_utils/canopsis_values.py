@@ -52,7 +52,7 @@ def validate_value(name: str, value: object, option: Option) -> str:
 
 def _is_among(value: object, choices: Iterable[str]) -> bool:
     values = value if isinstance(value, list) else [value]
-    return not choices or {str(each) for each in values} <= set(choices)
+    return not choices or {str(value) for value in values} <= set(choices)
 
 
 def _rules(name: str, option: Option) -> tuple[Rule, ...]:
@@ -63,8 +63,8 @@ def _rules(name: str, option: Option) -> tuple[Rule, ...]:
 def _are_networks(text: str) -> bool:
     """Return whether ``text`` lists only valid IP networks, separated by commas or as the ``str()`` of a list."""
     try:
-        for each in re.findall(r"[^][\s,']+", text):
-            ip_network(each)
+        for network in re.findall(r"[^][\s,']+", text):
+            ip_network(network)
     except ValueError:
         return False
     return True

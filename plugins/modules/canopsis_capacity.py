@@ -120,12 +120,12 @@ ARGUMENTS: dict[str, Any] = {
 
 def nearest(path: Path) -> Path:
     """Return ``path`` if it exists, or else its nearest existing parent."""
-    return next(each for each in (path, *path.parents) if each.exists())
+    return next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())
 
 
 def mount_of(path: Path) -> str:
     real = path.resolve()
-    return str(next(each for each in (real, *real.parents) if each.is_mount()))
+    return str(next(ancestor for ancestor in (real, *real.parents) if ancestor.is_mount()))
 
 
 def held(path: Path, prefix: str = "") -> int:
@@ -169,22 +169,22 @@ def listeners(ports: set[int], prefix: Path, site_user: str) -> list[Listener]:
     owners = _owners(set(sockets)) if sockets else {}
     # A program can listen on the same port at two addresses; report it once.
     holders = {(port, owners.get(inode), uid) for inode, (port, uid) in sockets.items()}
-    found = sorted(holders, key=lambda each: each[0])
-    return [_listener(port, _user(uid), pid, prefix, site_user) for port, pid, uid in found]
+    by_port = sorted(holders, key=lambda holder: holder[0])
+    return [_listener(port, _user(uid), pid, prefix, site_user) for port, pid, uid in by_port]
 
 
 def _owners(inodes: set[str]) -> dict[str, int]:
     """Map socket inodes to the ids of the processes that hold them, skipping processes that cannot be read."""
-    found: dict[str, int] = {}
+    owners: dict[str, int] = {}
     for process in PROC.iterdir():
         if process.name.isdecimal():
-            found.update(dict.fromkeys(_sockets(process) & inodes, int(process.name)))
-    return found
+            owners.update(dict.fromkeys(_sockets(process) & inodes, int(process.name)))
+    return owners
 
 
 def _sockets(process: Path) -> set[str]:
     try:
-        links = [str(each.readlink()) for each in (process / "fd").iterdir()]
+        links = [str(descriptor.readlink()) for descriptor in (process / "fd").iterdir()]
     except OSError:
         return set()
     return {link[8:-1] for link in links if link.startswith("socket:[")}
@@ -255,7 +255,7 @@ def find(params: dict[str, Any]) -> HostResources:
 def resolve(name: str) -> list[str]:
     """Resolve a host name to its IP addresses. Return an empty list if it is unknown."""
     try:
-        return sorted({str(found[4][0]) for found in socket.getaddrinfo(name, None)})
+        return sorted({str(address_info[4][0]) for address_info in socket.getaddrinfo(name, None)})
     except OSError:
         return []
 
@@ -296,10 +296,10 @@ def broker(module: AnsibleModule) -> str:
 def nodes(prefix: Path) -> list[str]:
     """Return the names of the RabbitMQ nodes that have data below ``prefix``; none if that cannot be read."""
     try:
-        found = [path for path in (prefix / "var/lib/rabbitmq/mnesia").iterdir() if path.is_dir()]
+        folders = [path for path in (prefix / "var/lib/rabbitmq/mnesia").iterdir() if path.is_dir()]
     except OSError:
         return []
-    return sorted(path.name for path in found if "@" in path.name and not path.name.endswith("-plugins-expand"))
+    return sorted(path.name for path in folders if "@" in path.name and not path.name.endswith("-plugins-expand"))
 
 
 def known(prefix: Path) -> list[str]:
@@ -311,7 +311,7 @@ def known(prefix: Path) -> list[str]:
         except OSError:
             continue
         for line in re.findall(r"(?m)^hosts=(.*)$", text):
-            names |= {each.rpartition(":")[0] for each in line.split(",")}
+            names |= {address.rpartition(":")[0] for address in line.split(",")}
     return sorted(names - {""})
 
 
@@ -362,7 +362,7 @@ def seen(module: AnsibleModule) -> dict[str, Any]:
 def main() -> None:
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     params = module.params
-    found = find(params)
+    resources = find(params)
     needed = HostRequirements(
         roles=tuple(params["roles"]),
         disk_gb=params["disk_gb"],
@@ -377,17 +377,17 @@ def main() -> None:
         mongodb_source=params["mongodb_source"],
         installs_packages=params["installs_packages"],
     )
-    needs_debian_broker = "rabbitmq" in needed.roles and not found.runs_conda_forge
+    needs_debian_broker = "rabbitmq" in needed.roles and not resources.runs_conda_forge
     host = {
-        "memory": found.memory,
+        "memory": resources.memory,
         "nodename": platform.node(),
-        "open_files": found.open_files,
-        "deployed": found.deployed,
+        "open_files": resources.open_files,
+        "deployed": resources.deployed,
         "servers": existing_servers(Path(params["prefix"])) or ("debian" if needs_debian_broker else ""),
         "ca_bundle": next(filter(os.path.exists, CA_BUNDLES), CA_BUNDLES[0]),
-        "missing_packages": missing_packages(found, needed),
+        "missing_packages": missing_packages(resources, needed),
     }
-    findings = as_rows(check(found, needed))
+    findings = as_rows(check(resources, needed))
     module.exit_json(
         changed=False,
         findings=findings,

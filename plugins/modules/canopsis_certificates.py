@@ -177,10 +177,10 @@ def root_of(chain: Sequence[Any], trusted: Sequence[Any]) -> str:
     """Return the fingerprint of the trusted CA that a certificate chain (leaf first) leads to, or '' if none."""
     certificate, intermediates = chain[0], list(chain[1:])
     while True:
-        found = next((authority for authority in trusted if issued_by(certificate, authority)), None)
-        if found is not None:
-            return fingerprint(found)
-        issuer = next((each for each in intermediates if issued_by(certificate, each)), None)
+        root = next((authority for authority in trusted if issued_by(certificate, authority)), None)
+        if root is not None:
+            return fingerprint(root)
+        issuer = next((intermediate for intermediate in intermediates if issued_by(certificate, intermediate)), None)
         if issuer is None:
             return ""
         intermediates.remove(issuer)
@@ -203,11 +203,11 @@ def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_pa
 def names_of(certificate: Any) -> frozenset[str]:  # noqa: ANN401 - cryptography may be absent
     """Return the DNS names and IP addresses in a certificate's subjectAltName."""
     try:
-        found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alternative_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return frozenset()
-    addresses = {str(address) for address in found.get_values_for_type(x509.IPAddress)}
-    return frozenset(name.lower() for name in found.get_values_for_type(x509.DNSName)) | addresses
+    addresses = {str(address) for address in alternative_names.get_values_for_type(x509.IPAddress)}
+    return frozenset(name.lower() for name in alternative_names.get_values_for_type(x509.DNSName)) | addresses
 
 
 def alternatives(names: Sequence[str]) -> Any:  # noqa: ANN401 - cryptography may be absent
@@ -215,13 +215,13 @@ def alternatives(names: Sequence[str]) -> Any:  # noqa: ANN401 - cryptography ma
 
     IP addresses are also listed as DNS names, because the librabbitmq client checks only DNS names.
     """
-    found: list[Any] = [x509.DNSName(name) for name in names]
+    general_names: list[Any] = [x509.DNSName(name) for name in names]
     for name in names:
         try:
-            found.append(x509.IPAddress(ip_address(name)))
+            general_names.append(x509.IPAddress(ip_address(name)))
         except ValueError:
             continue
-    return x509.SubjectAlternativeName(found)
+    return x509.SubjectAlternativeName(general_names)
 
 
 def _build(subject: str, issuer: Any, public: Any, ends: datetime, now: datetime) -> Any:  # noqa: ANN401
@@ -348,9 +348,9 @@ class Folder:
     def leaves(self, signer: Signer, policy: RenewalPolicy) -> dict[str, str]:
         """Issue the missing and outdated host certificates, and return each host's certificate fingerprint."""
         hosts = self.params["hosts"]
-        trusted = [each.certificate for each in (signer, self.old) if each]
-        found = {host: self._leaf(host, trusted) for host in hosts}
-        for step in plan(hosts, found, fingerprint(signer.certificate), policy):
+        trusted = [authority.certificate for authority in (signer, self.old) if authority]
+        by_host = {host: self._leaf(host, trusted) for host in hosts}
+        for step in plan(hosts, by_host, fingerprint(signer.certificate), policy):
             text = new_leaf(step.host, hosts[step.host], signer, self.params["days"], self.now)
             self.write(f"{step.host}.pem", text, f"make the certificate of {step.host}: {step.why}")
         return {host: self._fingerprint(host) for host in hosts}

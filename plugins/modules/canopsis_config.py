@@ -96,19 +96,21 @@ def take_params(module: AnsibleModule) -> dict[str, Any]:
     params = dict(module.params)
     module.params.update(dict.fromkeys((*HIDDEN, "secrets"), "(not shown)"))
     module.no_log_values.clear()
-    module.no_log_values.update(str(each) for each in params["secrets"].values() if each)
+    module.no_log_values.update(str(secret) for secret in params["secrets"].values() if secret)
     return params
 
 
 def wanted(params: dict[str, Any]) -> list[Located]:
     """Collect the configuration items from all options and fill in their secrets. Raises InputError, SiteError."""
-    found = items_in(params["files"]) + items_of("items", params["items"])
-    for each in params["contents"]:
-        lines = text_of(io.BufferedReader(io.BytesIO(base64.b64decode(each["content"]))))
-        found += items_of(each["name"], documents_of(each["name"], lines))
+    file_items = items_in(params["files"]) + items_of("items", params["items"])
+    for content in params["contents"]:
+        lines = text_of(io.BufferedReader(io.BytesIO(base64.b64decode(content["content"]))))
+        file_items += items_of(content["name"], documents_of(content["name"], lines))
     given = {name: str(value) for name, value in params["secrets"].items() if value is not None}
     kinds = params["kinds"]
-    return with_secrets([each for each in found if not kinds or each.item.kind in kinds], {**os.environ, **given})
+    return with_secrets(
+        [file_item for file_item in file_items if not kinds or file_item.item.kind in kinds], {**os.environ, **given}
+    )
 
 
 def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
@@ -122,7 +124,7 @@ def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
     for change in plan.changes:
         for warning in change.warnings:
             module.warn(f"{change.kind} {change.id}: check {warning}")
-    steps = [f"{each.action} {each.kind} {each.id}" for each in plan.changes]
+    steps = [f"{change.action} {change.kind} {change.id}" for change in plan.changes]
     diff = {"prepared": "".join(f"{line}\n" for line in plan.lines())}
     return {"changed": bool(steps), "steps": steps, "msg": plan.summary(), "diff": diff}
 

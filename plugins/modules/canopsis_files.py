@@ -105,7 +105,7 @@ def observe(root: Path, wanted: DesiredFile) -> ExistingFile:
 
 def missing_directories(root: Path, directories: list[dict[str, str]]) -> list[tuple[str, int]]:
     """Return the folders that are missing or have the wrong mode."""
-    wanted = [(safe_relative_path(each["path"]), parse_file_mode(each["mode"])) for each in directories]
+    wanted = [(safe_relative_path(directory["path"]), parse_file_mode(directory["mode"])) for directory in directories]
     return [(path, mode) for path, mode in wanted if not _has_mode(root / path, mode)]
 
 
@@ -147,17 +147,17 @@ def replace(path: Path, wanted: DesiredFile) -> None:
 def run(module: AnsibleModule) -> dict[str, Any]:
     root = Path(module.params["root"])
     wanted = parse_files(module.params["files"])
-    found = {file.path: observe(root, file) for file in wanted}
+    existing = {file.path: observe(root, file) for file in wanted}
     matches = [path for pattern in module.params["prune"] for path in root.glob(pattern)]
     present = [str(path.relative_to(root)) for path in matches if not path.is_dir()]
     folders = missing_directories(root, module.params["directories"])
-    steps = plan(wanted, found, module.params["prune"], present)
+    steps = plan(wanted, existing, module.params["prune"], present)
     if not module.check_mode:
         make_directories(root, folders)
         apply(root, steps)
     changed = [path for path, _ in folders] + steps.paths
     shown = [{"before_header": p, "after_header": p, "before": "", "after": f"folder {m:04o}\n"} for p, m in folders]
-    return {"changed": bool(changed), "paths": changed, "diff": shown + differences(steps, found)}
+    return {"changed": bool(changed), "paths": changed, "diff": shown + differences(steps, existing)}
 
 
 def told(error: OSError, root: str) -> str:

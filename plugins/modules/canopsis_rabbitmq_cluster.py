@@ -206,10 +206,10 @@ class Cluster:
         up = tuple(sorted(status["running_nodes"]))
         members = tuple(sorted({*status["disk_nodes"], *status.get("ram_nodes", ())}))
         versions = {node: status["versions"].get(node, {}).get("rabbitmq_version", "") for node in up}
-        found = {node: Node(node, True, members, up, status["cluster_name"], 0, versions[node]) for node in up}
+        observed = {node: Node(node, True, members, up, status["cluster_name"], 0, versions[node]) for node in up}
         # A node's data matters only if it may have to join another node, which erases it.
         may_join = len(members) == 1 and self.params["nodes"] != [name]
-        return {name: self._with_own_data(found[name])} if may_join else found
+        return {name: self._with_own_data(observed[name])} if may_join else observed
 
     def _with_own_data(self, node: Node) -> Node:
         users, queues = self.evaluate(node.name, f"[{_USERS}, {_QUEUES}]")
@@ -217,8 +217,8 @@ class Cluster:
 
     def queues(self, name: str) -> QueueReplicas:
         """Ask the node ``name`` which nodes hold the replicas of each queue. Raises RefusedError."""
-        found, silent = self.evaluate(name, f"[{_QUEUES}, {_STOPPED_REPLICAS}]")
-        rows = [(vhost, queue, kind, tuple(nodes)) for vhost, queue, kind, nodes in found]
+        queue_rows, silent = self.evaluate(name, f"[{_QUEUES}, {_STOPPED_REPLICAS}]")
+        rows = [(vhost, queue, kind, tuple(nodes)) for vhost, queue, kind, nodes in queue_rows]
         return QueueReplicas(
             {(vhost, queue): nodes for vhost, queue, kind, nodes in rows if kind == "rabbit_quorum_queue"},
             {(vhost, queue): nodes for vhost, queue, kind, nodes in rows if kind == "rabbit_classic_queue"},
@@ -230,30 +230,30 @@ class Cluster:
 
     def observe_all(self) -> list[Node]:
         """Return the state of every node, waiting for those that were just started. Raises RefusedError."""
-        found: dict[str, Node] = {}
+        observed: dict[str, Node] = {}
         awaited = {self.params["local"], *self.params["awaited"]}
 
         def all_run() -> bool:
-            for name in sorted(self.params["nodes"], key=lambda each: each != self.params["local"]):
-                if name not in found or not found[name].running:
-                    found.update(self.observe(name))
-            return all(found[name].running for name in awaited) and not self._has_unknown_down_node(found)
+            for name in sorted(self.params["nodes"], key=lambda node_name: node_name != self.params["local"]):
+                if name not in observed or not observed[name].running:
+                    observed.update(self.observe(name))
+            return all(observed[name].running for name in awaited) and not self._has_unknown_down_node(observed)
 
         await_true(all_run, self.params["timeout"], PAUSE)
-        late = sorted(name for name in awaited if not found[name].running)
+        late = sorted(name for name in awaited if not observed[name].running)
         if late:
             raise RefusedError(
                 f"{', '.join(late)} did not come up in {self.params['timeout']:g} s: see var/log/rabbitmq/ there. "
                 "If all brokers were down and each waits for another, run playbooks/recover.yml. "
                 "If half of them or more are gone for good, give it their names in rabbitmq_lost"
             )
-        return [found[name] for name in self.params["nodes"]]
+        return [observed[name] for name in self.params["nodes"]]
 
-    def _has_unknown_down_node(self, found: dict[str, Node]) -> bool:
+    def _has_unknown_down_node(self, observed: dict[str, Node]) -> bool:
         """Return whether some node is down but not lost, and no other node lists it as a cluster member."""
-        members = {each for node in found.values() for each in node.members}
+        members = {member for node in observed.values() for member in node.members}
         expected = members | set(self.params["lost"])
-        return any(not node.running and node.name not in expected for node in found.values())
+        return any(not node.running and node.name not in expected for node in observed.values())
 
     def apply(self, steps: tuple[Step, ...]) -> None:
         """Apply the steps of a plan, and wait until each takes effect. Raises RefusedError."""

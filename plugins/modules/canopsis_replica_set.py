@@ -136,14 +136,14 @@ def _run(site: ReplicaSet, *, check_mode: bool) -> dict[str, Any]:
 
 def _settled(site: ReplicaSet) -> list[Member]:
     """Return the state of the members, after waiting for a primary without a majority to step down."""
-    found: list[Member] = []
+    observed: list[Member] = []
 
     def steady() -> bool:
-        found[:] = site.observed()
-        return not leads_a_minority(found)
+        observed[:] = site.observed()
+        return not leads_a_minority(observed)
 
     await_true(steady, site.params["timeout"])
-    return found
+    return observed
 
 
 def _apply_plan(site: ReplicaSet, wanted: Plan, *, check_mode: bool) -> dict[str, Any]:

@@ -107,13 +107,13 @@ def await_state(site: Site, resource: str, state: int, deadline: float) -> str:
     pause, why = threading.Event(), ""
     while True:
         try:
-            found = site.states(resource)
+            states = site.states(resource)
         except OSError as error:
             why = str(error)
         else:
-            if found and found[0] == state:
+            if states and states[0] == state:
                 return ""
-            why = f"its alarm has state {found[0]}" if found else "it has no alarm"
+            why = f"its alarm has state {states[0]}" if states else "it has no alarm"
         if time.monotonic() >= deadline:
             return why
         pause.wait(0.1)

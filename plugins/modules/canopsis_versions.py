@@ -98,14 +98,14 @@ Status = dict[str, Any]
 
 def wait_until_healthy(get_status: Callable[[], Status], timeout: float) -> Status:
     """Poll a server's status until it reports no trouble or the timeout expires, and return the last status."""
-    found: Status = {}
+    status: Status = {}
 
     def is_healthy() -> bool:
-        found.update(get_status())
-        return not found["trouble"]
+        status.update(get_status())
+        return not status["trouble"]
 
     await_true(is_healthy, timeout, 0.5)
-    return found
+    return status
 
 
 def member(site: ReplicaSet, address: str) -> Status:
@@ -139,15 +139,17 @@ def broker(prefix: Prefix) -> Status:
         queues = [] if problems else rabbitmqctl.own_queues(prefix)
     except CanopsisError as error:
         return {"trouble": str(error), "nodes": [], "queues": [], "flags": [], "series": []}
-    problems += [f"a {each.get('resource', each['type'])} alarm on {each['node']}" for each in status["alarms"]]
+    problems += [f"a {alarm.get('resource', alarm['type'])} alarm on {alarm['node']}" for alarm in status["alarms"]]
     problems += [f"{node} is cut off from others" for node in status["partitions"]]
-    flags = [each for each in status["feature_flags"] if each["stability"] != "experimental"]
+    flags = [flag for flag in status["feature_flags"] if flag["stability"] != "experimental"]
     return {
         "trouble": ", ".join(problems),
         "nodes": status["disk_nodes"],
         "queues": queues,
-        "flags": [each["name"] for each in flags if each["state"] == "disabled"],
-        "series": sorted({each["rabbitmq_version"].rpartition(".")[0] for each in status["versions"].values()}),
+        "flags": [flag["name"] for flag in flags if flag["state"] == "disabled"],
+        "series": sorted(
+            {node_versions["rabbitmq_version"].rpartition(".")[0] for node_versions in status["versions"].values()}
+        ),
     }
 
 
@@ -178,12 +180,12 @@ def seen(params: dict[str, Any], site: ReplicaSet) -> Status:
 
 def raise_database(site: ReplicaSet, *, check_mode: bool) -> list[str]:
     """Raise MongoDB's feature compatibility version once all members run the same series. Raises RefusedError."""
-    found = [wait_until_healthy(partial(member, site, at), site.params["timeout"]) for at in site.params["members"]]
-    if trouble := ", ".join(sorted({each["trouble"] for each in found} - {""})):
+    statuses = [wait_until_healthy(partial(member, site, at), site.params["timeout"]) for at in site.params["members"]]
+    if trouble := ", ".join(sorted({status["trouble"] for status in statuses} - {""})):
         raise RefusedError(f"MongoDB's data stays as it is: {trouble}. Bring every member back, and run this again")
-    running = {".".join(each["version"].split(".")[:2]) for each in found}
+    running = {".".join(status["version"].split(".")[:2]) for status in statuses}
     members_differ = len(running) > 1
-    already_raised = running == {each["compatibility"] for each in found}
+    already_raised = running == {status["compatibility"] for status in statuses}
     if members_differ or already_raised:
         return []
     series = running.pop()
@@ -195,10 +197,12 @@ def raise_database(site: ReplicaSet, *, check_mode: bool) -> list[str]:
 
 def raise_broker(prefix: Prefix, timeout: float, *, check_mode: bool) -> list[str]:
     """Enable RabbitMQ's stable feature flags once all nodes run the same series. Raises RefusedError."""
-    found = wait_until_healthy(lambda: broker(prefix), timeout)
-    if found["trouble"]:
-        raise RefusedError(f"RabbitMQ's feature flags stay as they are: {found['trouble']}. Fix it, and run this again")
-    flags = found["flags"] if len(found["series"]) == 1 else []
+    status = wait_until_healthy(lambda: broker(prefix), timeout)
+    if status["trouble"]:
+        raise RefusedError(
+            f"RabbitMQ's feature flags stay as they are: {status['trouble']}. Fix it, and run this again"
+        )
+    flags = status["flags"] if len(status["series"]) == 1 else []
     if not check_mode:
         for flag in flags:
             rabbitmqctl.enable_feature_flag(prefix, flag)

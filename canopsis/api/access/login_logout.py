@@ -101,9 +101,9 @@ def start_session(call: Call, user: User, login: str = "") -> tuple[Identity, st
         if not user.enabled:
             raise RequestError(403, f"the account {user.name} is disabled; ask an administrator to enable it")
         address = client_address(request, call.site.settings.trusted_proxies)
-        found = call.site.login_methods.session().begin(user, request, address, login)
+        new_session = call.site.login_methods.session().begin(user, request, address, login)
     audit.logged_in(call, user.name)
-    return found
+    return new_session
 
 
 def with_session(call: Call, response: Response, cookie: str) -> Response:

@@ -77,13 +77,13 @@ def _editable_fields(shown: Document) -> Document:
     return {name: shown[name] for name in ("id", "roles", "enabled", "full_name", "mail")}
 
 
-def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
+def _allow(call: Call, sent: Account | None, stored: Document | None) -> None:
     """Raise RequestError (403) if the account has, or would get, permissions that the caller does not have."""
     if sent is not None:
         call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
         call.site.roles.require_rights_of_user(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
-    if found is not None:
-        call.site.roles.require_rights_of_user(call.identity, Identity(found["id"], tuple(found["roles"]), "session"))
+    if stored is not None:
+        call.site.roles.require_rights_of_user(call.identity, Identity(stored["id"], tuple(stored["roles"]), "session"))
 
 
 def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | None:

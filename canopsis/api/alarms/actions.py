@@ -127,8 +127,8 @@ def _declare(resource: Resource, thing: ItemLookup, action: EventType) -> None:
         event_fields = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
         event_fields |= {"cause": cause.id} if cause else {}
         events = [
-            event_of(action, each, event_fields | members.indirect_action_fields(each, [alarm.id]), call, "")
-            for each in chosen
+            event_of(action, target, event_fields | members.indirect_action_fields(target, [alarm.id]), call, "")
+            for target in chosen
         ]
         return _publish_events(call, alarm, events)
 

@@ -95,11 +95,11 @@ def steps(call: Call) -> Response:
         older = position[1] or None
         skip = int(position[2]) if older else max(0, total - int(position[2]))
     begin, shown = (alarm.get("older", ""), own) if older is None else (older, [])
-    found = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
-    if found is None:
+    older_steps = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
+    if older_steps is None:
         detail = f"the history of alarm {alarm['_id']} has no part {begin}; read the alarm again"
         raise RequestError(404, detail, {"field": "older", "value": begin})
-    part, next_part = [*found[0], *shown][::-1], found[1] or None
+    part, next_part = [*older_steps[0], *shown][::-1], older_steps[1] or None
     end = skip + (call.query.limit or len(part))
     cursor = None
     if end < len(part):

@@ -77,7 +77,7 @@ def _views(call: Call) -> Views:
         allowed = "either filters or view: put the filters into each view"
         problem = "a filter cannot be combined with the parameter view"
         raise InputError(name, request.args[name], allowed, problem=problem, advice="Put the filters into each view")
-    queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
+    queries = (MultiDict(parse_qsl(query_string, keep_blank_values=True)) for query_string in given)
     return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)
 
 

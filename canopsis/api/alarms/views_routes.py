@@ -74,13 +74,13 @@ def manages_all_views(call: Call) -> bool:
     return call.identity is not None and ADMIN_RIGHT in call.site.roles.rights(call.identity)
 
 
-def _allow(call: Call, sent: View | None, found: Document | None) -> None:
+def _allow(call: Call, sent: View | None, stored: Document | None) -> None:
     """Require the right to update roles for changing another user's view, or which roles have it as their start page.
 
     Raises RequestError (403).
     """
-    belongs_to_another = found is not None and found["owner"] != call.user
-    changes_start_page = sent is not None and sent.start != (found or {}).get("start", [])
+    belongs_to_another = stored is not None and stored["owner"] != call.user
+    changes_start_page = sent is not None and sent.start != (stored or {}).get("start", [])
     if not belongs_to_another and not changes_start_page:
         return
     if not manages_all_views(call):

@@ -97,7 +97,7 @@ class LoginServerLimiter:
 def string_values(value: object) -> list[str]:
     """Return the non-empty strings of an attribute that is either a single value or a list."""
     values: Iterable[object] = value if isinstance(value, list | tuple) else [value]
-    return [each for each in values if isinstance(each, str) and each]
+    return [text for text in values if isinstance(text, str) and text]
 
 
 def access_denied(person: Person, why: str) -> RequestError:

@@ -54,14 +54,14 @@ class PasswordLogin:
             if known is not None and checker.source not in ("local", known.source):
                 continue
             try:
-                found = checker.check(name, password, known)
+                verified = checker.check(name, password, known)
             except RequestError as error:
                 if error.status != HTTPStatus.SERVICE_UNAVAILABLE:
                     raise
                 unavailable = error
                 continue
-            if found is not None:
-                return found
+            if verified is not None:
+                return verified
         if unavailable is not None:
             raise unavailable
         return None

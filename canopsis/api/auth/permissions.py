@@ -39,7 +39,7 @@ class Roles:
         self.lowest = lowest
         self._custom_roles = LookupCache(lambda _kind: database.ask(custom_roles))
         self._reloads_by_missing_role = LookupCache(lambda _name: self._custom_roles.get(KIND.name, 0.0))
-        self._members = LookupCache(lambda each: _members(database, each))
+        self._members = LookupCache(lambda text: _members(database, text))
 
     def scope(self, identity: Identity, right: str) -> Scope | None:
         """Return the entities on which the caller has ``right``, or None for all entities.
@@ -158,7 +158,7 @@ def _members(database: Database, text: str) -> Members | InputError:
         return error
 
 
-def _union(found: Sequence[Scope | None]) -> Scope | None:
+def _union(scopes: Sequence[Scope | None]) -> Scope | None:
     """Return all entities that any of the roles' scopes covers, or None if one of them covers every entity."""
-    sides = [scope.sides[0] for scope in found if scope is not None]
-    return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None
+    sides = [scope.sides[0] for scope in scopes if scope is not None]
+    return Scope((frozenset().union(*sides),)) if len(sides) == len(scopes) else None

@@ -54,9 +54,9 @@ class Throttle:
         self._ask(login_attempts.remember, _key("known", name, address))
 
 
-def _too_many_attempts(found: ThrottleState) -> RequestError:
-    seconds = math.ceil(found.wait)
-    detail = f"{found.count} wrong passwords: try again in {seconds} s"
+def _too_many_attempts(throttle: ThrottleState) -> RequestError:
+    seconds = math.ceil(throttle.wait)
+    detail = f"{throttle.count} wrong passwords: try again in {seconds} s"
     return RequestError(429, detail, headers={"Retry-After": str(seconds)})
 
 

@@ -74,7 +74,7 @@ class LookupCache(Generic[T]):
 
     def _load(self, key: str, now: float, fallback: T | None) -> T | None:
         try:
-            found = self._lookup(key)
+            loaded = self._lookup(key)
         except StoreError:
             if fallback is None:
                 raise
@@ -82,5 +82,5 @@ class LookupCache(Generic[T]):
         with self._lock:
             # A slow lookup can finish after a newer one, and must not overwrite it.
             if now >= self._known.get(key, (now,))[0]:
-                self._known[key] = (now, found)
-        return found
+                self._known[key] = (now, loaded)
+        return loaded

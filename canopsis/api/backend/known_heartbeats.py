@@ -36,9 +36,9 @@ class KnownHeartbeats:
         return known.get(name)
 
 
-def _usable(found: rules.Rules) -> dict[str, Heartbeat]:
+def _usable(stored_rules: rules.Rules) -> dict[str, Heartbeat]:
     usable = {}
-    for document in found.of_kind[KIND.name]:
+    for document in stored_rules.of_kind[KIND.name]:
         with suppress(InvalidRule):
             usable[document["id"]] = parse(Heartbeat, document)
     return usable

@@ -85,7 +85,7 @@ def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
     """
     children = {str(item.get("id")): _children(item) for item in items}
     with_cycle = children.keys() - nesting_depths(children).keys()
-    paths = (find_cycle(name, lambda each: children.get(each, ())) for name in with_cycle)
+    paths = (find_cycle(name, lambda parent: children.get(parent, ())) for name in with_cycle)
     return {path[0]: _cycle_error(path) for path in paths if path}
 
 
@@ -154,12 +154,12 @@ def _require_unused(call: Call, service_id: str) -> None:
         raise InputError("id", service_id, allowed, problem="{value} is still in use", advice=advice)
 
 
-def _allow(call: Call, sent: BusinessService | None, found: Document | None) -> None:
+def _allow(call: Call, sent: BusinessService | None, stored: Document | None) -> None:
     require_no_scope(call)
     if sent is not None:
         check_references(call, sent)
-    elif found is not None:
-        _require_unused(call, found["id"])
+    elif stored is not None:
+        _require_unused(call, stored["id"])
 
 
 def _is_in_scope(scope: Scope, stored: Document) -> bool:
@@ -199,9 +199,9 @@ def load(call: Call, service_ids: Collection[str]) -> list[BusinessService]:
 
 def with_descendants(call: Call, services: Iterable[BusinessService]) -> list[BusinessService]:
     """Return ``services`` and all business services that they contain, at any depth. Raises StoreError."""
-    found: dict[str, BusinessService] = {}
+    by_id: dict[str, BusinessService] = {}
     level = list(services)
     while level:
-        found |= {service.id: service for service in level}
-        level = load(call, {child for service in level for child in service.children()} - found.keys())
-    return list(found.values())
+        by_id |= {service.id: service for service in level}
+        level = load(call, {child for service in level for child in service.children()} - by_id.keys())
+    return list(by_id.values())

@@ -138,7 +138,7 @@ def report(call: Call) -> Response:
 
     pieces = list(past.pieces(frame.measured))
     timed_outages = [(int(totals_of(outage, frame.measured).down), outage) for outage in outages(pieces)]
-    counted = [(seconds, each) for seconds, each in timed_outages if seconds]
+    counted = [(seconds, timed_outage) for seconds, timed_outage in timed_outages if seconds]
     longest = sorted(counted, key=lambda pair: -pair[0])[:MAX_OUTAGES]
     outages_deleted = service is None and _is_past_retention(call, service_id, frame.measured.start)
     if outages_deleted:
@@ -222,12 +222,12 @@ def _versions(call: Call, service_id: str) -> list[Version]:
 
 
 def _describe_periods(
-    call: Call, service_id: str, past: History, found: Sequence[tuple[int, list[Piece]]], *, with_causes: bool
+    call: Call, service_id: str, past: History, period_pieces: Sequence[tuple[int, list[Piece]]], *, with_causes: bool
 ) -> list[Outage]:
-    began = {pieces[0].start: past.transition_at(pieces[0].start).start for _, pieces in found}
+    began = {pieces[0].start: past.transition_at(pieces[0].start).start for _, pieces in period_pieces}
     healths = call.ask(history.health_at_starts, service_id, began.values()) if with_causes else {}
     described = []
-    for seconds, pieces in sorted(found, key=lambda pair: pair[1][0].start):
+    for seconds, pieces in sorted(period_pieces, key=lambda pair: pair[1][0].start):
         health = healths.get(began[pieces[0].start])
         causes = [member for member in health.members if member.is_cause] if health else []
         described.append(Outage(int(pieces[0].start), int(pieces[-1].stop), seconds, causes))

@@ -109,7 +109,7 @@ def what_if(call: Call) -> Response:
         Consequence(name, node.definition.label, node.definition.entity_id, before[name], health_of(graph, node, {}))
         for name, node in graph.nodes.items()
     ]
-    return many(sorted(consequences, key=lambda each: (-WEIGHTS[each.after.state], each.name)))
+    return many(sorted(consequences, key=lambda consequence: (-WEIGHTS[consequence.after.state], consequence.name)))
 
 
 def evaluate(call: Call, services: Iterable[BusinessService]) -> LiveGraph:

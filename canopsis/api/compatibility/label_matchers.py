@@ -125,7 +125,10 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
 
 def _derived_labels(alarm: Alarm) -> dict[str, str]:
     """Derive labels from an alarm's own fields, custom attributes (infos) and tags, in that order of precedence."""
-    labels = {name: next(filter(None, (getattr(alarm, each) for each in own)), "") for name, own in _BUILTINS.items()}
+    labels = {
+        name: next(filter(None, (getattr(alarm, attribute) for attribute in own)), "")
+        for name, own in _BUILTINS.items()
+    }
     labels[_SEVERITY] = STATES[alarm.state]
     more = [
         *((name, getattr(alarm, name)) for name in _OWNERSHIP_LABELS if getattr(alarm, name)),
@@ -188,8 +191,8 @@ def _derived_clause(matcher: Matcher) -> Pattern:
     choices: list[Pattern] = []
     unset: Pattern = {}
     for field, prefix in _sources(matcher.name):
-        found = {field: _condition(matcher, field, prefix)}
-        choices.append(unset | found)
+        by_field = {field: _condition(matcher, field, prefix)}
+        choices.append(unset | by_field)
         unset[field] = {"$not": {"$regex": f"^{re.escape(prefix)}"}} if prefix else {"$exists": False}
     # As in Alertmanager, a missing label counts as an empty string.
     if matcher.name not in _BUILTINS and passes("") == matcher.is_equal:
@@ -214,10 +217,10 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
         # A ^ anchor would never match after the prefix, so remove it.
         expression = _ANCHOR.sub(r"\1", matcher.value) if prefix else matcher.value
         return {"$regex": f"^{re.escape(prefix)}(?:{expression})$"}
-    values: list[object] = [prefix + each for each in listed]
+    values: list[object] = [prefix + text for text in listed]
     if field.startswith(INFOS):
         values += [
-            msgspec.json.decode(each) for each in listed if re.fullmatch("true|false|0|-?[1-9][0-9]{0,17}", each)
+            msgspec.json.decode(text) for text in listed if re.fullmatch("true|false|0|-?[1-9][0-9]{0,17}", text)
         ]
     return values[0] if len(values) == 1 else {"$in": values}
 

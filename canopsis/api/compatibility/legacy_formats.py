@@ -15,31 +15,33 @@ KEY = "CONNECTOR.CONNECTOR_NAME.EVENT_TYPE.SOURCE_TYPE.COMPONENT[.RESOURCE]"
 _NO_CONNECTOR = "connector:/"
 
 
-def record(found: Document, kind: str) -> Document:
-    return found | {"id": found["_id"], "crecord_type": kind}
+def record(document: Document, kind: str) -> Document:
+    return document | {"id": document["_id"], "crecord_type": kind}
 
 
-def event(found: Document) -> Document:
+def event(document: Document) -> Document:
     """Convert a stored event to a Canopsis 2015 record, which includes the routing key."""
-    names = [found.get(name, "") for name in ("connector", "connector_name", "event_type", "source_type", "component")]
-    resource = found.get("resource")
-    return record(found, "event") | {"rk": ".".join(names if resource is None else [*names, resource])}
+    names = [
+        document.get(name, "") for name in ("connector", "connector_name", "event_type", "source_type", "component")
+    ]
+    resource = document.get("resource")
+    return record(document, "event") | {"rk": ".".join(names if resource is None else [*names, resource])}
 
 
-def entity(found: Document) -> Document:
+def entity(document: Document) -> Document:
     """Convert an entity to the Canopsis 2015 context format. The current id is kept in ``entity_id``."""
-    kind, id_path = found["type"], found["_id"].partition(":")[2]
-    source, connector_fields = _first_connector({"connectors": [found["_id"]]} if kind == "connector" else found)
-    facts = {"type": kind, "name": found["name"]} | connector_fields
+    kind, id_path = document["type"], document["_id"].partition(":")[2]
+    source, connector_fields = _first_connector({"connectors": [document["_id"]]} if kind == "connector" else document)
+    facts = {"type": kind, "name": document["name"]} | connector_fields
     if kind != "connector":
-        facts["component"] = found["component"]
+        facts["component"] = document["component"]
     legacy_id = f"/{kind}/{source}" if kind == "connector" else f"/{kind}/{source}/{id_path}"
-    return facts | {"_id": legacy_id, "entity_id": found["_id"]}
+    return facts | {"_id": legacy_id, "entity_id": document["_id"]}
 
 
-def metric(found: Document, known: Mapping[str, Document]) -> Document:
+def metric(document: Document, known: Mapping[str, Document]) -> Document:
     """Convert a metric to the Canopsis 2015 context format. ``known`` maps entity ids to stored entities."""
-    entity_id, name = found["_id"]["e"], found["_id"]["m"]
+    entity_id, name = document["_id"]["e"], document["_id"]["m"]
     kind, _, id_path = entity_id.partition(":")
     component, *resource = map(unquote, id_path.split("/"))
     source, connector_fields = _first_connector(known.get(entity_id, {}))
@@ -48,7 +50,7 @@ def metric(found: Document, known: Mapping[str, Document]) -> Document:
     return facts | {
         "_id": f"/metric/{source}/{id_path}/{quote_name(name)}",
         "entity_id": entity_id,
-        "unit": found.get("u"),
+        "unit": document.get("u"),
     }
 
 

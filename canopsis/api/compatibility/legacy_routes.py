@@ -164,13 +164,13 @@ class RecordType:
         wanted = self.convert_filter(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
         query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.scope)
         query = msgspec.structs.replace(query, paging=replace(query.paging, can_resume=False))
-        found: Page = call.ask(self.listing, query)
-        return page_of(replace(found, next=None), self.convert_records(call, found.data[start:]))
+        result_page: Page = call.ask(self.listing, query)
+        return page_of(replace(result_page, next=None), self.convert_records(call, result_page.data[start:]))
 
 
-def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
-    known = call.ask(entities.by_ids, [document["_id"]["e"] for document in found])
-    return [legacy_formats.metric(document, known) for document in found]
+def _metrics(call: Call, documents: Sequence[Document]) -> list[Document]:
+    known = call.ask(entities.by_ids, [document["_id"]["e"] for document in documents])
+    return [legacy_formats.metric(document, known) for document in documents]
 
 
 def _metric_filter(given: dict[str, Any]) -> dict[str, Any]:
@@ -185,13 +185,16 @@ def _entities(kind: str) -> RecordType:
         "entities",
         EntityQuery,
         entities.listing,
-        lambda _call, found: [legacy_formats.entity(document) for document in found],
+        lambda _call, documents: [legacy_formats.entity(document) for document in documents],
         lambda given: given | {"type": kind},
     )
 
 
 EVENTS = RecordType(
-    "events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(document) for document in found]
+    "events",
+    EventQuery,
+    events.listing,
+    lambda _call, documents: [legacy_formats.event(document) for document in documents],
 )
 RECORDS = {"/rest/events": EVENTS, "/rest/events/event": EVENTS, "/rest/events_log/event": EVENTS}
 CONTEXT = {f"/context/{name}": _entities(name) for name in get_args(EntityType)}

@@ -95,10 +95,10 @@ def _lists(matchers: Sequence[Matcher]) -> Document:
     The result has the key ``hosts`` or ``entities``. It is empty for any other matchers.
     """
     listed = matchers[0].listed() if len(matchers) == 1 and matchers[0].is_equal else None
-    is_host = (is_name(each) and "*" not in each for each in listed or ())
+    is_host = (is_name(text) and "*" not in text for text in listed or ())
     if listed and matchers[0].name == _LIST_LABELS["hosts"] and all(is_host):
         return {"hosts": listed}
-    is_entity = (each.startswith(("component:", "resource:")) for each in listed or ())
+    is_entity = (text.startswith(("component:", "resource:")) for text in listed or ())
     if listed and matchers[0].name == _LIST_LABELS["entities"] and all(is_entity):
         return {"entities": listed}
     return {}

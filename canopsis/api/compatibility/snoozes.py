@@ -31,7 +31,7 @@ def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
     for alarm, singles in firing_alarms(call, wanted):
         for silence_id, snooze in _snoozes_of(singles).items():
             by_id.setdefault(silence_id, (snooze, []))[1].append(alarm.entity_id)
-    return {name: _silence(*each) for name, each in by_id.items()}
+    return {name: _silence(*snooze_parts) for name, snooze_parts in by_id.items()}
 
 
 def _snoozes_of(singles: Iterable[Alarm]) -> dict[str, SnoozeMark]:

@@ -69,7 +69,7 @@ def export_secrets(call: Call) -> Response:
         members = {"field": "role", "value": call.user, "allowed": "admin"}
         raise RequestError(403, "only an administrator may export secrets; export without them", members)
     exported = export_config(call, secrets=True)
-    call.changes["after"] = {each.kind: each.count for each in exported}
+    call.changes["after"] = {section.kind: section.count for section in exported}
     return many(exported)
 
 
@@ -114,9 +114,9 @@ def apply(call: Call) -> Response:
     return one(done, 207 if done.refused else 200)
 
 
-def _check_nothing_rejected(found: Plan) -> None:
+def _check_nothing_rejected(import_plan: Plan) -> None:
     """Raise RequestError (400), listing the rejected items, if the plan has any."""
-    if refused := found.refused:
+    if refused := import_plan.refused:
         first = refused[0]
         detail = f"nothing is written; refused items: {len(refused)}, first {first.kind} {first.id}: {first.reason}"
         raise RequestError(400, detail, {"field": "items", "refused": to_builtins(refused)})

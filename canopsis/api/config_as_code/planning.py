@@ -108,10 +108,10 @@ class Planner:
                 self._authorized[key] = section.authorize(self._call, method)
             except RequestError as error:
                 self._authorized[key] = str(error)
-        found = self._authorized[key]
-        if isinstance(found, str):
-            raise RequestError(403, found)
-        return found
+        stored = self._authorized[key]
+        if isinstance(stored, str):
+            raise RequestError(403, stored)
+        return stored
 
     def _authorize_read(self, section: Section) -> Call:
         """Return a Call authorized to read this item kind. Raises RequestError.
@@ -163,17 +163,17 @@ class Planner:
         change = ItemChange(section.name, item.id, "change" if existing else "create", fields, warnings=warnings)
         yield PlanStep(change, parsed, shown)
 
-    def _parse_item(self, section: Section, item: Item, found: Document | None) -> msgspec.Struct:
+    def _parse_item(self, section: Section, item: Item, stored: Document | None) -> msgspec.Struct:
         """Parse an item and replace its masked secrets with the stored values. Raises InputError, RequestError."""
         crud = section.crud
         reject_references(item)
         if crud.limit is not None and len(encode(item.fields)) > crud.limit:
             raise InputError("item", "too large", f"at most {crud.limit} bytes", problem="it is too large")
-        sent = section.parsed(self._call, item.fields, found, strict=self._strict)
+        sent = section.parsed(self._call, item.fields, stored, strict=self._strict)
         if (given := as_json(sent)) != crud.masked(given):
             # Require write permission. Otherwise "unchanged" would let a read-only user confirm a guessed secret.
             self._authorize(section, "PUT")
-        parsed: msgspec.Struct = crud.restored(sent, found or {})
+        parsed: msgspec.Struct = crud.restored(sent, stored or {})
         return parsed
 
     def _plan_deletions(self, section: Section, kept: set[str]) -> Iterator[PlanStep]:

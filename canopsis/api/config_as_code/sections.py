@@ -61,9 +61,9 @@ class Section:
         """
         return call.ask(rules.of_kind, self.name, since, named)
 
-    def is_in_scope(self, call: Call, found: Document) -> bool:
+    def is_in_scope(self, call: Call, stored: Document) -> bool:
         """Return whether a stored item is within the scope of an authorized call."""
-        return call.scope is None or self.crud.thing.is_in_scope(call, found)
+        return call.scope is None or self.crud.thing.is_in_scope(call, stored)
 
     def prunable_ids(self, call: Call, ids: Collection[str]) -> set[str]:
         """Return those of ``ids`` that may be deleted by default when they are missing from the configuration files.
@@ -72,15 +72,15 @@ class Section:
         """
         return call.ask(rules.of_origin, self.name, ids, ORIGIN) if self.expires else set(ids)
 
-    def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None, *, strict: bool) -> msgspec.Struct:
-        """Parse an item from a configuration file. ``found`` is its stored version, if any. Raises InputError.
+    def parsed(self, call: Call, fields: Mapping[str, Any], stored: Document | None, *, strict: bool) -> msgspec.Struct:
+        """Parse an item from a configuration file. ``stored`` is its stored version, if any. Raises InputError.
 
         Masked secrets are accepted and stay masked. With ``strict``, new ambiguous values are rejected.
         """
         if not fields["id"]:
             # Some routes would generate an id, and a different one on every run.
             raise InputError.missing("id", "", "a name of your choice")
-        parsed: msgspec.Struct = self.crud.read(call, fields, found, strict=strict)
+        parsed: msgspec.Struct = self.crud.read(call, fields, stored, strict=strict)
         return parsed
 
     def obstacles(self, _call: Call, _new: Sequence[str]) -> dict[str, str]:
@@ -95,9 +95,9 @@ class Section:
         """Return the normalized form of an item, which is used for comparison and export."""
         return canonical_form(self.crud.normal(parsed))
 
-    def stored_form(self, found: Document) -> Document:
+    def stored_form(self, stored: Document) -> Document:
         """Return the normalized form of a stored item, or its raw fields if this release cannot parse it."""
-        written = self.crud.written(found)
+        written = self.crud.written(stored)
         try:
             return self.form(msgspec.convert(written, self.crud.kind))
         except (msgspec.ValidationError, InputError):
@@ -115,14 +115,14 @@ class ViewSection(Section):
     def stored(self, call: Call, _since: float, _named: Collection[str] = ()) -> dict[str, Document]:
         return call.ask(views.read_shared)
 
-    def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None, *, strict: bool) -> msgspec.Struct:
+    def parsed(self, call: Call, fields: Mapping[str, Any], stored: Document | None, *, strict: bool) -> msgspec.Struct:
         """Parse a view and mark it as shared. Raises InputError for a private view."""
         if fields.get("shared", True) is not True:
             allowed = "true: private views are no part of the configuration"
             problem = "private views cannot be part of the configuration"
             advice = "Set shared to true, or remove the view"
             raise InputError("shared", fields["shared"], allowed, problem=problem, advice=advice)
-        return super().parsed(call, {**fields, "shared": True}, found, strict=strict)
+        return super().parsed(call, {**fields, "shared": True}, stored, strict=strict)
 
     def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:
         errors = call.ask(views.creation_errors, new, call.user, manages_all_views(call))

@@ -129,14 +129,14 @@ def _check_fields(sent: dict[str, object], fields: Sequence[str]) -> dict[str, o
     return sent
 
 
-def _store(call: Call, edit: Edit, found: Document | None) -> Document:
+def _store(call: Call, edit: Edit, existing: Document | None) -> Document:
     dependent = _dependent_edits(call, edit)
-    _apply_one(call, edit, found)
+    _apply_one(call, edit, existing)
     _apply(call, dependent)
     stored = call.ask(entities.show, edit.id)
     if stored is None:
         raise RequestError(404, f"another request deleted the entity {edit.id} at the same time")
-    call.changes.update(before=found, after=stored)
+    call.changes.update(before=existing, after=stored)
     return stored
 
 
@@ -156,8 +156,8 @@ def request_error_of(error: InputError, detail: str, **more: object) -> RequestE
     return RequestError(status, detail, {"field": error.field, "value": error.value, "allowed": error.allowed} | more)
 
 
-def _apply_one(call: Call, edit: Edit, found: Document | None) -> None:
-    rev = found["rev"] if found is not None and is_conditional(request) else None
+def _apply_one(call: Call, edit: Edit, stored: Document | None) -> None:
+    rev = stored["rev"] if stored is not None and is_conditional(request) else None
     outcomes: list[EntityOutcome] = call.ask(edits.apply, [edit], EditOptions(call.now, rev=rev), call.weigh)
     if not outcomes:
         raise precondition_failed(request, "If-Match", "it has changed since you read it")

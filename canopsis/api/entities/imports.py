@@ -255,21 +255,21 @@ def _read(
         if not skips_bad_rows:
             plan.refuse(error)
 
-    for count, found in enumerate(files.read(_parts(call), host_column)):
+    for count, entry in enumerate(files.read(_parts(call), host_column)):
         if count == MAX_ROWS:
             allowed = "at most that many: split it, with one origin per file"
             problem = f"it has more than {MAX_ROWS} rows"
             advice = "Split it, with one origin per file"
             raise InputError("file", f"more than {MAX_ROWS} rows", allowed, problem=problem, advice=advice)
-        if isinstance(found, str):
-            plan.warn(found)
-        elif isinstance(found, InputError):
+        if isinstance(entry, str):
+            plan.warn(entry)
+        elif isinstance(entry, InputError):
             plan.is_complete = False
-            reject(found)
-        elif duplicate := plan.duplicate_error(found):
+            reject(entry)
+        elif duplicate := plan.duplicate_error(entry):
             reject(duplicate)
         else:
-            edit = _without_links(found, left_out) if left_out else found
+            edit = _without_links(entry, left_out) if left_out else entry
             plan.add(edit)
             if not plan.errors:
                 batches.add(edit)

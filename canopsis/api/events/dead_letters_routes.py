@@ -158,9 +158,9 @@ def _origin(dead_letter: Document) -> tuple[str, str]:
         return exchange, key
     deaths = (dead_letter.get("headers") or {}).get("x-death")
     first = deaths[-1] if isinstance(deaths, list) and deaths else None
-    found = first.get("exchange") if isinstance(first, Mapping) else None
+    exchange_name = first.get("exchange") if isinstance(first, Mapping) else None
     # RabbitMQ keeps the original routing key when it dead-letters a message.
-    return found if isinstance(found, str) else "", key
+    return exchange_name if isinstance(exchange_name, str) else "", key
 
 
 def _headers(headers: Mapping[str, object]) -> dict[str, object]:

@@ -156,11 +156,11 @@ def validate_events(
         try:
             if isinstance(raw, InvalidEvent):
                 raise raw
-            found = _validate_event(raw, now, backend, options)
-            sender.demand_allowed(found.event)
-            if _is_new(found, raw, ids):
-                validated.taken.append(found)
-            validated.results.append(_accepted_result(index, found))
+            checked = _validate_event(raw, now, backend, options)
+            sender.demand_allowed(checked.event)
+            if _is_new(checked, raw, ids):
+                validated.taken.append(checked)
+            validated.results.append(_accepted_result(index, checked))
         except InputError as error:
             validated.results.append(_rejected_result(index, error, validated.refused < MAX_DETAILED_ERRORS))
             validated.refused += 1
@@ -171,17 +171,17 @@ def validate_events(
     return validated
 
 
-def _is_new(found: ValidEvent, raw: dict[str, Any], ids: dict[str, dict[str, Any]]) -> bool:
+def _is_new(valid_event: ValidEvent, raw: dict[str, Any], ids: dict[str, dict[str, Any]]) -> bool:
     """Return False for a duplicate within the request. Raises InvalidEvent if a different event has the same id."""
-    before = ids.setdefault(found.event_id, raw)
+    before = ids.setdefault(valid_event.event_id, raw)
     if before is not raw and before != raw:
-        raise InvalidEvent.duplicate("event_id", found.event_id, "an id that no other event of this request has")
+        raise InvalidEvent.duplicate("event_id", valid_event.event_id, "an id that no other event of this request has")
     return before is raw
 
 
-def _accepted_result(index: int, found: ValidEvent) -> dict[str, object]:
-    result: dict[str, object] = {"index": index, "event_id": found.event_id, "status": "accepted"}
-    return result | {"warnings": found.event.warnings} if found.event.warnings else result
+def _accepted_result(index: int, valid_event: ValidEvent) -> dict[str, object]:
+    result: dict[str, object] = {"index": index, "event_id": valid_event.event_id, "status": "accepted"}
+    return result | {"warnings": valid_event.event.warnings} if valid_event.event.warnings else result
 
 
 def _unconfirmed_result(result: Mapping[str, object]) -> Mapping[str, object]:
@@ -224,8 +224,8 @@ def form_event(data: bytes) -> bytes:
     raise InputError("event", None, "a form with the field event: a JSON object, or an array of them")
 
 
-def unwrap(found: object) -> object:
-    return found["event"] if isinstance(found, dict) and found.keys() == {"event"} else found
+def unwrap(payload: object) -> object:
+    return payload["event"] if isinstance(payload, dict) and payload.keys() == {"event"} else payload
 
 
 def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: IntakeOptions) -> ValidEvent:

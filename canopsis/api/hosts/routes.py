@@ -120,13 +120,13 @@ def _scope(call: Call) -> Scope | None:
 
 def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> TimelineRow:
     state = alarm.get("state", 0 if entity.get("connectors") else None)
-    found = [] if state is None else intervals(*history_of(call, entity, requested, _SECONDS_PER_CHECK))
-    found = mark_gaps(found, call.ask(monitoring_gaps.find, requested, call.now))
+    pieces = [] if state is None else intervals(*history_of(call, entity, requested, _SECONDS_PER_CHECK))
+    pieces = mark_gaps(pieces, call.ask(monitoring_gaps.find, requested, call.now))
     return TimelineRow(
         entity_id=entity["_id"],
         service=entity["name"] if entity["type"] == "resource" else None,
         state=state,
         output=alarm.get("output", ""),
         alarm_id=alarm.get("_id"),
-        intervals=[StateInterval(*interval) for interval in found[-MAX_INTERVALS:]],
+        intervals=[StateInterval(*interval) for interval in pieces[-MAX_INTERVALS:]],
     )

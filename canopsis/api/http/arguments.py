@@ -142,7 +142,7 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
         allowed = f"in place of NAME, {INFO_NAMES}"
         problem = "{value} has an invalid info name after the dot"
         raise InputError(parameter.name, name, allowed, problem=problem, advice=f"Use {INFO_NAMES}")
-    return [(key, each) for each in _value(replace(parameter, name=name), texts, now)]
+    return [(key, element) for element in _value(replace(parameter, name=name), texts, now)]
 
 
 def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:

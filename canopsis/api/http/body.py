@@ -110,8 +110,10 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
     If a field is not a boolean, a float or a string with a maximum length, return the default body limit instead.
     """
     size = _SPARE_BYTES
-    for each in inspect_struct(kind).fields:
-        value_type = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
+    for struct_field in inspect_struct(kind).fields:
+        value_type = (
+            struct_field.type.type if isinstance(struct_field.type, msgspec.inspect.Metadata) else struct_field.type
+        )
         if isinstance(value_type, msgspec.inspect.StrType) and value_type.max_length is not None:
             # A character may be written as two escapes of six bytes each.
             size += 12 * value_type.max_length
@@ -119,7 +121,7 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
             size += 32
         elif not isinstance(value_type, msgspec.inspect.BoolType):
             return SMALL_BODY
-        size += len(each.encode_name) + 16
+        size += len(struct_field.encode_name) + 16
     return size
 
 
@@ -243,12 +245,12 @@ def _fields(data: bytes) -> dict[str, object]:
         raise InputError.malformed("body", str(error), "a form in UTF-8") from error
 
 
-def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
+def read_struct(raw_fields: Mapping[str, object], kind: type[Struct]) -> Struct:
     """Validate a decoded body and convert it to the struct ``kind``. Raises InputError naming the invalid field."""
     try:
-        return convert_with_dates(found, kind)
+        return convert_with_dates(raw_fields, kind)
     except msgspec.ValidationError as error:
-        invalid = to_input_error(error, found, kind)
+        invalid = to_input_error(error, raw_fields, kind)
         raise invalid.at(invalid.field or "body") from error
 
 

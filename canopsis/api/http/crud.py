@@ -200,13 +200,13 @@ class Crud(Generic[S, Q]):
     def replace(self, call: Call) -> Response:
         """Handle PUT: create or replace the item with the id in the path."""
         key = call.path[self.thing.segment]
-        found = self.thing.look(call) if self.get_all is None else call.ask(self.get_all, [key]).get(key)
-        sent = self.read(call, {KEY: key} | object_in(call.content), found)
+        existing = self.thing.look(call) if self.get_all is None else call.ask(self.get_all, [key]).get(key)
+        sent = self.read(call, {KEY: key} | object_in(call.content), existing)
         if getattr(sent, KEY) != key:
             raise InputError(KEY, getattr(sent, KEY), f"{key}, as in the path")
-        check_preconditions(request, found)
-        before = (found["rev"] if found else 0) if is_conditional(request) else None
-        stored = self.shown(call, self.store(call, sent, before, found))
+        check_preconditions(request, existing)
+        before = (existing["rev"] if existing else 0) if is_conditional(request) else None
+        stored = self.shown(call, self.store(call, sent, before, existing))
         return respond_with_etag(request, stored) if stored["rev"] > 1 else _created_response(stored, request.path)
 
     def replace_all(self, call: Call) -> Response:
@@ -255,17 +255,17 @@ class Crud(Generic[S, Q]):
         call.changes["before"] = stored
         return one(Deleted(key))
 
-    def read(self, call: Call, sent: Mapping[str, Any], found: Document | None, *, strict: bool = True) -> S:
+    def read(self, call: Call, sent: Mapping[str, Any], existing: Document | None, *, strict: bool = True) -> S:
         """Fill in the omitted fields of a request body, then parse it. Raises InputError.
 
-        ``found`` is the stored item that the body replaces, if any. With ``strict``, an ambiguous value is rejected,
+        ``existing`` is the stored item that the body replaces, if any. With ``strict``, an ambiguous value is rejected,
         unless the stored item has it too: an item of an earlier release can still be disabled or edited.
         """
         if is_read_item(sent):
             sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
-        parsed = self._parse(self.fill(call, sent, found))
+        parsed = self._parse(self.fill(call, sent, existing))
         if strict and (ambiguities := self.ambiguities(parsed)):
-            stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(found)}
+            stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(existing)}
             for error in ambiguities:
                 if (error.value, error.allowed) not in stored:
                     raise error
@@ -274,18 +274,18 @@ class Crud(Generic[S, Q]):
     def _parse(self, fields: Mapping[str, Any]) -> S:
         return self.parse(fields) if self.parse is not None else read_struct(fields, self.kind)
 
-    def _stored_ambiguities(self, found: Document | None) -> Sequence[InputError]:
+    def _stored_ambiguities(self, stored: Document | None) -> Sequence[InputError]:
         try:
-            return self.ambiguities(self._parse(self.written(found))) if found else ()
+            return self.ambiguities(self._parse(self.written(stored))) if stored else ()
         except InputError:
             return ()
 
-    def store(self, call: Call, sent: S, rev: int | None, found: Document | None) -> Document:
+    def store(self, call: Call, sent: S, rev: int | None, existing: Document | None) -> Document:
         """Check permission, then store a new or changed item. Raises RequestError (403, 409, 412), StoreError."""
-        self.allow(call, sent, found)
+        self.allow(call, sent, existing)
         stored = call.ask(self.put, sent, call.user, rev)
         if stored is not None:
-            call.changes.update(before=found, after=stored)
+            call.changes.update(before=existing, after=stored)
             return stored
         if is_conditional(request):
             raise precondition_failed(request, "If-Match", "it has changed since you read it")

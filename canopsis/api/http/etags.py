@@ -35,16 +35,16 @@ def is_conditional(request: Request) -> bool:
     return "If-Match" in request.headers or "If-None-Match" in request.headers
 
 
-def check_preconditions(request: Request, found: Mapping[str, Any] | None) -> None:
+def check_preconditions(request: Request, stored: Mapping[str, Any] | None) -> None:
     """Raise RequestError (412) if ``If-Match`` or ``If-None-Match`` fails for the stored item (None if absent)."""
-    if "If-None-Match" in request.headers and found is not None:
+    if "If-None-Match" in request.headers and stored is not None:
         raise precondition_failed(request, "If-None-Match", "it already exists")
     if "If-Match" not in request.headers:
         return
-    if found is None:
+    if stored is None:
         raise precondition_failed(request, "If-Match", "it does not exist")
     seen = {tag.partition(".")[0] for tag in request.if_match.as_set()}
-    if not request.if_match.star_tag and str(found.get("rev", 0)) not in seen:
+    if not request.if_match.star_tag and str(stored.get("rev", 0)) not in seen:
         raise precondition_failed(request, "If-Match", "it has changed since you read it")
 
 

@@ -106,6 +106,6 @@ class KeyedAlerts:
         validated = intake.validate_events(events, call.backend, sender=intake.sender_of(call))
         results = iter(validated.results)
         accepted = [change for change in self._changes if change.event is None or next(results)["status"] == "accepted"]
-        if changed := {alert_id: alert for each in accepted for alert_id, alert in each.alerts.items()}:
+        if changed := {alert_id: alert for change in accepted for alert_id, alert in change.alerts.items()}:
             call.ask(keyed_alerts.put_all, changed, call.now)
         return events, validated

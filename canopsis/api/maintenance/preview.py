@@ -136,4 +136,4 @@ def _sample_behind(entity_ids: Iterable[str]) -> EntitiesBehind:
 def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
     listed = {id_of(host): host for host in window.hosts} | {entity: entity for entity in window.entities}
     missing = call.ask(coverage.unknown_ids, list(listed))
-    return NameSample(len(missing), [listed[each] for each in missing[:MAX_ALARMS_SHOWN]])
+    return NameSample(len(missing), [listed[entity_id] for entity_id in missing[:MAX_ALARMS_SHOWN]])

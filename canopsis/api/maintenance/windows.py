@@ -36,7 +36,7 @@ _Active = Annotated[bool, msgspec.Meta(description="Whether a period is running.
 _Next = Annotated[Span | None, msgspec.Meta(description="The running period, or else the next one.")]
 
 
-def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+def _fill(call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
     """Fill in a submitted window's empty id, start and requester from the stored window or from defaults."""
     given = {name: value for name, value in sent.items() if name not in (*KIND.filled, "id") or value not in (None, "")}
     if isinstance(given.get("comments"), list):
@@ -44,7 +44,7 @@ def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mappin
     defaults = {"id": f"mw-{display_name(call.backend.new_id()).lower()}", "requested_by": call.user}
     # A recurring window gets no default start, or it would recur at the time of day of this request.
     start = {} if sent.get("rrule") else {"start": datetime.fromtimestamp(int(call.now), UTC)}
-    return defaults | start | {name: found[name] for name in KIND.filled if found and name in found} | given
+    return defaults | start | {name: stored[name] for name in KIND.filled if stored and name in stored} | given
 
 
 def _with_unix_time(comment: object) -> object:
@@ -53,19 +53,19 @@ def _with_unix_time(comment: object) -> object:
     return comment
 
 
-def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -> None:
+def _allow(call: Call, sent: MaintenanceWindow | None, stored: Document | None) -> None:
     """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope.
 
     Raises InputError if the window newly names a business service that does not exist.
     """
     if call.scope is None:
         for index, name in enumerate(sent.business_services if sent is not None else ()):
-            if name not in (found or {}).get("business_services", ()):
+            if name not in (stored or {}).get("business_services", ()):
                 demand_stored(call, (business_service.KIND.name, name), f"business_services[{index}]", name)
         return
-    if found is not None and not is_within_scope(call.scope, found):
-        detail = f"the id {found['id']} belongs to a window outside your scope: choose another id"
-        raise RequestError(403, detail, {"field": "id", "value": found["id"], "allowed": "an unused id"})
+    if stored is not None and not is_within_scope(call.scope, stored):
+        detail = f"the id {stored['id']} belongs to a window outside your scope: choose another id"
+        raise RequestError(403, detail, {"field": "id", "value": stored["id"], "allowed": "an unused id"})
     for field, value in parts_outside_scope(call.scope, document_of(sent)) if sent is not None else ():
         allowed = "hosts and entities in your scope, and no conditions or business services"
         detail = f"{field}: {shorten(value)} reaches beyond the scope of {call.user}; use {allowed}"
@@ -133,10 +133,10 @@ def get_if_readable(call: Call, window_id: str) -> Document | None:
     return find(replace(call, scope=scope_of(call, "read")), window_id)
 
 
-def validate_window(call: Call, sent: Mapping[str, Any], found: Document | None) -> MaintenanceWindow:
+def validate_window(call: Call, sent: Mapping[str, Any], stored: Document | None) -> MaintenanceWindow:
     """Parse a submitted window and check that the user may save it. Raises InputError, RequestError (403)."""
-    window = WINDOWS.read(call, sent, found)
-    _allow(authorize_call(call, "update" if found else "create"), window, found)
+    window = WINDOWS.read(call, sent, stored)
+    _allow(authorize_call(call, "update" if stored else "create"), window, stored)
     return window
 
 
@@ -153,30 +153,32 @@ def save(call: Call, sent: Mapping[str, Any], rev: int | None = None) -> Documen
     )
 
 
-def end(call: Call, found: Document) -> Document:
+def end(call: Call, existing: Document) -> Document:
     """End the current period of a maintenance window now, and return the window in its API format.
 
     Raises RequestError (403; 409 if no period is running), InputError, StoreError.
     """
-    replacing = end_current_period(rules.without_metadata(found), call.now)
+    replacing = end_current_period(rules.without_metadata(existing), call.now)
     if not replacing:
-        detail = f"the maintenance window {found['id']} is not running: delete it, or add an exception to skip a period"
-        raise RequestError(409, detail, {"field": "id", "value": found["id"], "allowed": "an active window"})
-    stored = save(call, replacing[0], found["rev"])
+        detail = (
+            f"the maintenance window {existing['id']} is not running: delete it, or add an exception to skip a period"
+        )
+        raise RequestError(409, detail, {"field": "id", "value": existing["id"], "allowed": "an active window"})
+    stored = save(call, replacing[0], existing["rev"])
     for past in replacing[1:]:
         call.ask(WINDOWS.put, WINDOWS.read(call, past, None), call.user, 0)
     return stored
 
 
-def withdraw(call: Call, found: Document, *, permanently: bool = False) -> None:
+def withdraw(call: Call, stored: Document, *, permanently: bool = False) -> None:
     """Cancel a maintenance window returned by ``find``, at the request of an external tool. Past periods are kept.
 
     A running period ends now, and a one-off window that has not started is disabled. A recurring window is disabled
     only if ``permanently`` is set. Without that flag, RequestError (409) is raised if it is between two periods.
     Also raises RequestError (403), InputError, StoreError.
     """
-    recurs = bool(found.get("rrule"))
-    if found["active"] or (found["next"] and recurs and not permanently):
-        found = end(call, found)
-    if found["next"] and (permanently or not recurs) and not found["active"]:
-        save(call, rules.without_metadata(found) | {"enabled": False}, found["rev"])
+    recurs = bool(stored.get("rrule"))
+    if stored["active"] or (stored["next"] and recurs and not permanently):
+        stored = end(call, stored)
+    if stored["next"] and (permanently or not recurs) and not stored["active"]:
+        save(call, rules.without_metadata(stored) | {"enabled": False}, stored["rev"])

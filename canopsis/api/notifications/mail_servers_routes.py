@@ -40,9 +40,9 @@ def _restore_secrets(server: MailServer, before: Document) -> MailServer:
     return structs.replace(server, **secrets)
 
 
-def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) -> None:
-    if sent is None and found is not None:
-        demand_unused(call, KIND.name, found["id"])
+def _demand_unused(call: Call, sent: MailServer | None, stored: Document | None) -> None:
+    if sent is None and stored is not None:
+        demand_unused(call, KIND.name, stored["id"])
 
 
 SERVERS = replace(

@@ -68,7 +68,9 @@ RULES.declare(resource)
 )
 def list_notifier_kinds(_call: Call) -> Response:
     kinds = notifiers().things.values()
-    return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in kinds])
+    return many(
+        [NotifierInfo(notifier.kind, notifier.summary, msgspec.json.schema(notifier.settings)) for notifier in kinds]
+    )
 
 
 class NotificationDryRun(DryRunRequest, kw_only=True):
@@ -85,14 +87,14 @@ class NotificationDryRun(DryRunRequest, kw_only=True):
     ] = None
 
 
-def _dry_run(call: Call, found: RuleSet[NotificationRule, CompiledRule]) -> list[RuleDryRun]:
+def _dry_run(call: Call, rule_set: RuleSet[NotificationRule, CompiledRule]) -> list[RuleDryRun]:
     body: NotificationDryRun = call.body
     for rule in body.rules:
         demand_settings(parse(NotificationRule, rule))
     return [
         result
         for case in _dry_run_cases(call, body)
-        for result in dry_run_rules(found.matching_any(subjects_of(snapshot_alert(case.alarm))), case)
+        for result in dry_run_rules(rule_set.matching_any(subjects_of(snapshot_alert(case.alarm))), case)
     ]
 
 

@@ -19,11 +19,11 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("receivers", service="receivers")
 
 
-def _allow(call: Call, sent: Receiver | None, found: Document | None) -> None:
+def _allow(call: Call, sent: Receiver | None, stored: Document | None) -> None:
     if sent is not None:
         demand_complete(call, sent)
-    elif found is not None:
-        demand_unused(call, KIND.name, found["id"])
+    elif stored is not None:
+        demand_unused(call, KIND.name, stored["id"])
 
 
 RECEIVERS = replace(crud_with_settings(KIND), allow=_allow)

@@ -64,7 +64,7 @@ def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> 
             raise InputError(field, address, allowed, problem=problem, advice="Choose another recipient")
         if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (document := stored_rule(call, *last)):
             seen.add(last)
-            paths += [[*path, each] for each in finders[last[0]](document)]
+            paths += [[*path, reference] for reference in finders[last[0]](document)]
 
 
 def find_referrers(call: Call, kind: str, item_id: str) -> list[Reference]:
@@ -139,7 +139,7 @@ def _rule_references(rule: Document) -> Iterator[Reference]:
 
 
 def _rota_references(now: float, item: Document) -> Iterator[Reference]:
-    return ((contact.KIND.name, each) for each in parse(rota.Rota, without_metadata(item)).contacts(now))
+    return ((contact.KIND.name, contact_id) for contact_id in parse(rota.Rota, without_metadata(item)).contacts(now))
 
 
 def _team_references(item: Document) -> Iterator[Reference]:

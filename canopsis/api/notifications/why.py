@@ -73,10 +73,10 @@ class _AlarmExplainer:
         self._is_cause_hidden = len(self._causes) < len(causes)
         # The state of the problem depends on the cause, even if the caller may not see it.
         self._stored_cause = next(iter(causes), None)
-        self._stored_notices = found = call.ask(notices.of_alarms, [alarm.id, *(cause.id for cause in causes)])
-        self._alarm_notices = [each for each in found if each.alarm_id == alarm.id]
+        self._stored_notices = stored_notices = call.ask(notices.of_alarms, [alarm.id, *(cause.id for cause in causes)])
+        self._alarm_notices = [notice for notice in stored_notices if notice.alarm_id == alarm.id]
         self._grouping_rule_ids = {*rules_that_grouped(self._alarm_notices)}
-        self._cause_notices = [each for each in found if each.alarm_id != alarm.id and self._causes]
+        self._cause_notices = [notice for notice in stored_notices if notice.alarm_id != alarm.id and self._causes]
 
     def answer(self) -> AlarmExplanation:
         alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
@@ -162,13 +162,13 @@ class _AlarmExplainer:
             is_truncated |= is_cause_truncated
         for message in deliveries:
             message.feed = not message.receiver and message.rule in self._targets.feeds
-        return sorted(deliveries, key=lambda each: each.created), is_truncated
+        return sorted(deliveries, key=lambda delivery: delivery.created), is_truncated
 
     def _log(self) -> list[Finding]:
         own = [finding for notice in self._alarm_notices for finding in log_of(notice)]
         cause_notices = [notice for notice in self._cause_notices if notice.rule in self._grouping_rule_ids]
         more = [finding for notice in cause_notices for finding in log_of(notice, self._cause_name)]
-        return sorted([*own, *more], key=lambda each: each.t)
+        return sorted([*own, *more], key=lambda entry: entry.t)
 
     def _forecast(self) -> list[Finding]:
         call, alarm = self._call, self._alarm

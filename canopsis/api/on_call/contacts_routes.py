@@ -33,16 +33,16 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("contacts", service="contacts")
 
 
-def _allow(call: Call, sent: Contact | None, found: Document | None) -> None:
+def _allow(call: Call, sent: Contact | None, stored: Document | None) -> None:
     if sent is not None:
         for place, address in enumerate(sent.to):
             demand_no_cycle(call, (KIND.name, sent.id), address, f"to[{place}]")
         # People can be entered before the mail server. The set-up checklist reports that it is missing.
         demand_known(call, sent.to, "to", needs_mail_server=False)
         _demand_usable_receivers(call, sent)
-    elif found is not None:
-        demand_unused(call, KIND.name, found["id"])
-        demand_no_stand_in(call, found["id"])
+    elif stored is not None:
+        demand_unused(call, KIND.name, stored["id"])
+        demand_no_stand_in(call, stored["id"])
 
 
 def _demand_usable_receivers(call: Call, person: Contact) -> None:
@@ -58,13 +58,13 @@ def _demand_usable_receivers(call: Call, person: Contact) -> None:
             )
 
 
-def _keep_own_fields(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+def _keep_own_fields(_call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
     """Keep what the contact's user has chosen. A body with ``own_fields``, as from the console, replaces it."""
-    if found is None or "own_fields" in sent or not found.get("own_fields"):
+    if stored is None or "own_fields" in sent or not stored.get("own_fields"):
         return sent
-    kept = {"own_fields", *found["own_fields"]}
+    kept = {"own_fields", *stored["own_fields"]}
     declared = {name: value for name, value in sent.items() if name not in kept}
-    return declared | {name: found[name] for name in kept & found.keys()}
+    return declared | {name: stored[name] for name in kept & stored.keys()}
 
 
 def _normalize_for_export(person: Contact) -> Contact:

@@ -44,18 +44,20 @@ def replace_everywhere(call: Call, old: str, new: str) -> list[Dependent]:
     for item in references:
         section = sections()[item.kind]
         authorized, crud = section.authorize(call, "PUT"), section.crud
-        if found := call.ask(crud.thing.get, item.id):
-            document = replace_contact(item.kind, crud.written(found), old=old, new=new, now=call.now)
+        if existing := call.ask(crud.thing.get, item.id):
+            document = replace_contact(item.kind, crud.written(existing), old=old, new=new, now=call.now)
             changed = parse_storable_rule(kinds()[item.kind], document)
-            crud.allow(authorized, changed, found)
-            planned.append((crud, found, changed))
+            crud.allow(authorized, changed, existing)
+            planned.append((crud, existing, changed))
 
     call.changes.update(before=[], after=[])
-    for crud, found, changed in planned:
-        stored = call.ask(crud.put, changed, call.user, found["rev"])
+    for crud, existing, changed in planned:
+        stored = call.ask(crud.put, changed, call.user, existing["rev"])
         if stored is None:
-            raise RequestError(409, f"The {crud.thing.noun} {found['id']} has just changed. Retry to replace the rest.")
-        call.changes["before"].append(found)
+            raise RequestError(
+                409, f"The {crud.thing.noun} {existing['id']} has just changed. Retry to replace the rest."
+            )
+        call.changes["before"].append(existing)
         call.changes["after"].append(stored)
     replace_stand_in(call, old, new)
     return references

@@ -34,45 +34,45 @@ from canopsis.store.mongo.operations import Document
 _MAX_ATTEMPTS = 5
 
 
-def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    return _with_turns(_with_overrides(sent, found), found)
+def _fill(_call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
+    return _with_turns(_with_overrides(sent, stored), stored)
 
 
-def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+def _with_turns(sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
     """Fill in a submitted rota's missing ``turns``: whether shifts outside its hours advance the rotation.
 
     An existing rota keeps its stored value, so that saving it does not change who is on call.
     """
     if sent.get("turns") or not sent.get("hours"):
         return sent
-    if found is not None and found.get("hours"):
-        return {**sent, "turns": found.get("turns")}
+    if stored is not None and stored.get("hours"):
+        return {**sent, "turns": stored.get("turns")}
     return {**sent, "turns": "covered"}
 
 
-def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+def _with_overrides(sent: Mapping[str, Any], existing: Document | None) -> Mapping[str, Any]:
     """Return the submitted rota with the overrides that users added to the stored rota, so that saving keeps them.
 
     If the submitted rota has no ``overrides`` field, all stored overrides are kept.
     """
-    stored = found.get("overrides", []) if found else []
+    stored = existing.get("overrides", []) if existing else []
     given = sent.get("overrides", stored)
-    if found is None or not isinstance(given, list):
+    if existing is None or not isinstance(given, list):
         return sent
     declared = [override for override in given if not (isinstance(override, dict) and override.get("by"))]
     return {**sent, "overrides": [*declared, *(override for override in stored if override.get("by"))]}
 
 
-def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
+def _allow(call: Call, sent: Rota | None, stored: Document | None) -> None:
     if sent is not None:
         demand_own_rota(call, sent.id)
-        _check_announce(call, sent, found or {})
+        _check_announce(call, sent, stored or {})
         for name, field in sent.contacts(call.now).items():
             demand_contact(call, sent.id, name, field)
-    elif found is not None:
+    elif stored is not None:
         if call.scope is not None:
             raise RequestError(403, "A team cannot delete its rota. Ask an admin.")
-        demand_unused(call, KIND.name, found["id"])
+        demand_unused(call, KIND.name, stored["id"])
 
 
 def _check_announce(call: Call, sent: Rota, stored: Document) -> None:
@@ -163,7 +163,7 @@ def own_contact_id(call: Call) -> str:
 def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:
     """Return display names by contact id, omitting contacts without a name. Raises StoreError."""
     contacts = call.ask(rules.get_all, contact.KIND.name, set(ids))
-    return {key: each["name"] for key, each in contacts.items() if each.get("name")}
+    return {key: person["name"] for key, person in contacts.items() if person.get("name")}
 
 
 def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]], list[Override]]) -> None:
@@ -172,12 +172,12 @@ def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]]
     Raises RequestError, InputError, StoreError.
     """
     for _ in range(_MAX_ATTEMPTS):
-        found = find(call, rota_id)
-        rota = rota_of(found)
+        existing = find(call, rota_id)
+        rota = rota_of(existing)
         changed = structs.replace(rota, overrides=prune_overrides(change(rota.overrides), call.now))
         if changed == rota:
             return
-        if stored := call.ask(ROTAS.put, changed, call.user, found["rev"]):
-            call.changes.update(before=found, after=stored)
+        if stored := call.ask(ROTAS.put, changed, call.user, existing["rev"]):
+            call.changes.update(before=existing, after=stored)
             return
     raise RequestError(409, f"other requests changed the rota {rota_id} at the same time: retry")

@@ -183,8 +183,10 @@ def list_shifts(call: Call) -> Response:
     page, listed = take_page(shifts.between(rota, since, until), after=query.after, limit=query.limit)
     names = names_of(call, rota.contacts())
     data = [
-        NamedShift(each.start, each.stop, each.contacts, each.reason, [names.get(one, one) for one in each.contacts])
-        for each in listed
+        NamedShift(
+            shift.start, shift.stop, shift.contacts, shift.reason, [names.get(one, one) for one in shift.contacts]
+        )
+        for shift in listed
     ]
     return page_of(page, data)
 

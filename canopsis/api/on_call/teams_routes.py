@@ -14,13 +14,13 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("teams", service="teams")
 
 
-def _allow(call: Call, sent: Team | None, found: Document | None) -> None:
+def _allow(call: Call, sent: Team | None, stored: Document | None) -> None:
     if sent is not None:
         for field, (kind, name) in sent.references().items():
             demand_stored(call, (kind, name), field, name)
             demand_no_cycle(call, (KIND.name, sent.id), f"{kind}:{name}", field)
-    elif found is not None:
-        demand_unused(call, KIND.name, found["id"])
+    elif stored is not None:
+        demand_unused(call, KIND.name, stored["id"])
 
 
 TEAMS = replace(crud_of(KIND), allow=_allow)

@@ -119,7 +119,7 @@ def find_business_services(call: Call, service_ids: Sequence[str]) -> dict[str, 
     """Return the names, by entity id, of those business services that exist in the caller's scope."""
     visible = [service_id for service_id in service_ids if call.reaches(business_service_entity(service_id))]
     services = call.ask(rules.get_all, business_service.KIND.name, visible) if visible else {}
-    return {business_service_entity(key): each.get("name") or key for key, each in services.items()}
+    return {business_service_entity(key): service.get("name") or key for key, service in services.items()}
 
 
 def _read_targets(call: Call, new: NewChange) -> dict[str, str]:

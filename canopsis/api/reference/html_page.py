@@ -98,14 +98,14 @@ def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _parameter(found: Mapping[str, Any]) -> dict[str, Any]:
-    schema = found["schema"]
+def _parameter(parameter: Mapping[str, Any]) -> dict[str, Any]:
+    schema = parameter["schema"]
     return {
-        "name": found["name"],
-        "where": found["in"],
+        "name": parameter["name"],
+        "where": parameter["in"],
         "kind": _describe_type(schema),
         "default": schema.get("default", ""),
-        "text": found["description"],
+        "text": parameter["description"],
     }
 
 
@@ -143,5 +143,5 @@ def _choices(schema: Mapping[str, Any]) -> Iterator[str]:
         yield from map(_describe_type, schema.get(word, ()))
     yield from map(str, schema.get("enum", ()))
     if not schema.keys() & {"anyOf", "oneOf", "enum"}:
-        found = schema.get("const", schema.get("type", "anything"))
-        yield from map(str, found if isinstance(found, list) else [found])
+        only_choice = schema.get("const", schema.get("type", "anything"))
+        yield from map(str, only_choice if isinstance(only_choice, list) else [only_choice])

@@ -39,8 +39,8 @@ class Schemas:
             endpoint.body.kind for endpoint in endpoints if endpoint.body is not None and endpoint.body.kind is not None
         ]
         kinds = [Check, *bodies, *(endpoint.answer for endpoint in endpoints)]
-        found, components = msgspec.json.schema_components(kinds, ref_template=REF)
-        self._schemas = [(kind, schema) for kind, schema in zip(kinds, found, strict=True)]
+        references, components = msgspec.json.schema_components(kinds, ref_template=REF)
+        self._schemas = [(kind, schema) for kind, schema in zip(kinds, references, strict=True)]
         own = components.pop("Check")["properties"]
         components["PerfData"]["properties"]["metric"] |= {"minLength": 1}
         for name in ("unit", "warn", "crit", "min", "max"):
@@ -59,7 +59,7 @@ class Schemas:
             "MergePatch": {"type": "object", "description": "RFC 7396: the fields to change. Null removes a field."},
             "Problem": _PROBLEM,
         }
-        _adapt_for_generators([*found, self.components])
+        _adapt_for_generators([*references, self.components])
 
     def of(self, kind: object) -> Schema:
         return next(schema for known, schema in self._schemas if known == kind)

@@ -63,8 +63,8 @@ def incident_timeline(call: Call) -> Response:
     deliveries, is_complete = {}, cause.created > call.now - notifications.KEPT
     is_masked = not may_see_addresses(call)
     for alarm in (cause, *followers):
-        found, is_cut = call.ask(about_alarm.deliveries, alarm.id)
-        deliveries[alarm.id] = [*map(_mask_delivery, found)] if is_masked else found
+        outbox_rows, is_cut = call.ask(about_alarm.deliveries, alarm.id)
+        deliveries[alarm.id] = [*map(_mask_delivery, outbox_rows)] if is_masked else outbox_rows
         is_complete &= not is_cut and not alarm.older
     cause, *followers = _name_authors(call, [cause, *followers])
     incident = Incident(cause, followers, len(follower_ids), deliveries, is_complete)

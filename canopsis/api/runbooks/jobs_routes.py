@@ -64,14 +64,14 @@ def _without_default_settings(job: Job) -> Job:
     return structs.replace(job, settings=without_defaults(job.settings, executor_of(job.runner).settings))
 
 
-def _check_deletion(call: Call, sent: Job | None, found: Document | None) -> None:
-    if sent is not None or found is None:
+def _check_deletion(call: Call, sent: Job | None, stored: Document | None) -> None:
+    if sent is not None or stored is None:
         return
     runbooks = stored_rules(call, runbook.KIND.name)[runbook.KIND.name]
-    using = [runbook["id"] for runbook in runbooks if any(step.get("job") == found["id"] for step in runbook["steps"])]
+    using = [runbook["id"] for runbook in runbooks if any(step.get("job") == stored["id"] for step in runbook["steps"])]
     if using:
         problem, advice = "{value} is still in use", f"First remove it from the runbook {bounded(', '.join(using))}"
-        raise InputError("id", found["id"], "a job that no runbook uses", problem=problem, advice=advice)
+        raise InputError("id", stored["id"], "a job that no runbook uses", problem=problem, advice=advice)
 
 
 JOBS = replace(

@@ -168,7 +168,7 @@ def connections_to_drop(connections: Iterable[Connection], count: int) -> list[C
     chosen: list[Connection] = []
     while left and len(chosen) < count:
         [(address, _)] = Counter(conn.address for conn in left).most_common(1)
-        found = next(conn for conn in left if conn.address == address)
-        left.remove(found)
-        chosen.append(found)
+        victim = next(conn for conn in left if conn.address == address)
+        left.remove(victim)
+        chosen.append(victim)
     return chosen

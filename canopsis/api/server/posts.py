@@ -83,13 +83,13 @@ class PostReader:
         """
         # The address is part of the key, because gunicorn accepts some headers only from trusted proxies.
         key = connection.address, head
-        if found := self._heads.get(key):
-            return found
+        if parsed_head := self._heads.get(key):
+            return parsed_head
         request = Request(connection.cfg, IterUnreader((head,)), connection.client)
-        found = request, _length(request)
+        parsed_head = request, _length(request)
         if len(head) <= _MAX_CACHED_HEAD_BYTES:
-            self._heads[key] = found
-        return found
+            self._heads[key] = parsed_head
+        return parsed_head
 
     def read_after_headers(self, connection: Connection, request: Any) -> Post | None:  # noqa: ANN401 - gunicorn's
         """Read the body of a small POST after a thread has parsed its headers. Return None for any other request."""

@@ -86,8 +86,8 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         # Cache the settings as attributes: gunicorn reads about 24 per request, each through several calls.
         self.cfg.__dict__.update({name: setting.get() for name, setting in self.cfg.settings.items()})
         application: Application = self.wsgi  # type: ignore[has-type]
-        if found := getattr(application, "extensions", {}).get(EXTENSION):
-            self._attach(found)
+        if extension := getattr(application, "extensions", {}).get(EXTENSION):
+            self._attach(extension)
         self.wsgi = partial(self._serve, application)
 
     def _attach(self, site: Site) -> None:

@@ -105,10 +105,10 @@ class HostLimits(msgspec.Struct, forbid_unknown_fields=True):
 @resource.get("/status", "Show problems, engines, queues, partitions and servers.", answer=Status)
 def status(call: Call) -> Response:
     """Return the system status. This also works while the broker or the database is unavailable."""
-    facts, found, look = call.site.readiness.gather()
+    facts, reports, look = call.site.readiness.gather()
     if facts.failing and not may_see_addresses(call):
         facts = replace(facts, failing=[_mask_destination(failure) for failure in facts.failing])
-    instances = [each | {"alive": instance_of(each).alive} for each in found]
+    instances = [report | {"alive": instance_of(report).alive} for report in reports]
     problems = health.problems(facts)
     return one(
         Status(
@@ -178,7 +178,7 @@ def _partitions(instances: Sequence[Document]) -> list[HeldPartition]:
         if instance["alive"]
         for partition in instance.get("partitions", ())
     ]
-    return sorted(held, key=lambda each: (each.process, each.partition))
+    return sorted(held, key=lambda holder: (holder.process, holder.partition))
 
 
 def _queues(look: BrokerSnapshot | None) -> list[SiteQueue]:

@@ -39,13 +39,13 @@ def show_feed(call: Call) -> Response:
 def _respond(call: Call, template: str) -> Response:
     content, is_feed = _content(call), template.endswith(".xml")
     with _RENDERING:
-        found = compression.cached_file(
+        response_file = compression.cached_file(
             content.rendered,
             f"{request.path} {preferred_language()}",
             lambda: render(template, content.page, content.link_key, content=content, cache=cache).encode(),
             f"{ATOM if is_feed else 'text/html'}; charset=utf-8",
         )
-    response = compression.send(found)
+    response = compression.send(response_file)
     if not is_feed:
         restrict_to_style(response, style_of(content.page), frame_ancestors=content.page.embed_in)
     audience = "public" if content.page.access == "public" else "private"

@@ -84,15 +84,15 @@ def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
         )
 
 
-def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
+def preview(result: Found, zone: ZoneInfo) -> Iterator[str]:
     """Yield the output lines of a maintenance window's preview: its next periods, hosts and open alarms."""
-    periods = [format_period(period["start"], period["stop"], zone) for period in found["periods"]] or ["never again"]
+    periods = [format_period(period["start"], period["stop"], zone) for period in result["periods"]] or ["never again"]
     for place, text in enumerate(periods[:_MAX_PERIODS] + ["…"] * (len(periods) > _MAX_PERIODS)):
         yield _line("" if place else "When", text)
-    least = "" if found["exact"] else "at least "
-    hosts, alarms = found["hosts"], found["alarms"]
+    least = "" if result["exact"] else "at least "
+    hosts, alarms = result["hosts"], result["alarms"]
     yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviate(hosts['names'], hosts['total'])}".removesuffix(": "))
-    yield _line("Entities", f"{least}{found['entities']}")
+    yield _line("Entities", f"{least}{result['entities']}")
     yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
     for alarm in alarms["items"][:_MAX_NAMES]:
         what = "/".join(filter(None, (alarm["component"], alarm["resource"])))
@@ -100,21 +100,21 @@ def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
             _line("", f"{STATES[alarm['state']].upper():<9}{what}  {' '.join(alarm['output'].split())}"), _WIDTH
         )
     # A server of an earlier release does not send this field.
-    if "behind" in found:
+    if "behind" in result:
         yield _line("Behind", "The window also mutes every alarm that is grouped under an alarm that it covers.")
-        for noun, sample in (("host", found["behind"]["hosts"]), ("service", found["behind"]["services"])):
+        for noun, sample in (("host", result["behind"]["hosts"]), ("service", result["behind"]["services"])):
             if total := sample["total"]:
                 yield _line("", f"{least}{counted(total, noun)}: {_abbreviate(sample['names'], total)}")
 
 
-def warnings(found: Found) -> Iterator[str]:
+def warnings(result: Found) -> Iterator[str]:
     """Yield warnings about likely mistakes in a maintenance window's preview, such as unknown hosts."""
-    unknown = found["unknown"]
+    unknown = result["unknown"]
     if unknown["total"]:
         yield f"warning: not known to Canopsis, check the spelling: {_abbreviate(unknown['names'], unknown['total'])}"
-    elif found["exact"] and not found["entities"]:
+    elif result["exact"] and not result["entities"]:
         yield "warning: the window covers nothing at present"
-    if (others := found.get("not_excused")) and others["total"]:
+    if (others := result.get("not_excused")) and others["total"]:
         names = _abbreviate(others["names"], others["total"])
         yield f"warning: these business services share members with it, and are neither muted nor excused: {names}"
 

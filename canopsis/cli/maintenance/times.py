@@ -35,9 +35,9 @@ def zone_named(name: str | None) -> ZoneInfo:
         names.append(str(LOCALTIME.readlink()) if LOCALTIME.is_symlink() else "")
         names.append(TIMEZONE.read_text().strip() if TIMEZONE.is_file() else "")
         names.append("" if LOCALTIME.exists() else "UTC")
-    for each in names:
+    for candidate in names:
         with suppress(InputError):
-            return zone_of(each.rpartition("zoneinfo/")[2].replace("Etc/UTC", "UTC"))
+            return zone_of(candidate.rpartition("zoneinfo/")[2].replace("Etc/UTC", "UTC"))
     allowed = "a zone such as Europe/Paris: this machine's zone cannot be detected"
     problem = "this machine's time zone cannot be detected"
     raise InputError("--zone", None, allowed, problem=problem, advice="Give one, such as Europe/Paris")

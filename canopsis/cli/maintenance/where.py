@@ -54,9 +54,9 @@ def _search_pattern(text: str) -> dict[str, Any]:
     allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT_PARAMETER)}"
     for term in (text, *given.getlist(search.NOT_PARAMETER)):
         # Ignoring an unknown word would make the window cover more than intended.
-        found = dict(search.read(term, names))
-        if search.TEXT_PARAMETER in found or not found:
-            raise InputError("--where", found.get(search.TEXT_PARAMETER, term), allowed)
+        term_pattern = dict(search.read(term, names))
+        if search.TEXT_PARAMETER in term_pattern or not term_pattern:
+            raise InputError("--where", term_pattern.get(search.TEXT_PARAMETER, term), allowed)
     return _pattern(arguments.read(CoverageQuery, given, 0.0))
 
 

@@ -33,29 +33,36 @@ class ExplanationFormatter:
 
     now: float
 
-    def why(self, found: AlarmExplanation, ignored_events: Sequence[str] = ()) -> str:
-        state = STATES[found.state].upper() if found.open else "RESOLVED"
-        lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
-        lines += [] if found.problem_state is None else [self._problem_state(found.problem_state)]
-        lines += _headlines(found)
+    def why(self, explanation: AlarmExplanation, ignored_events: Sequence[str] = ()) -> str:
+        state = STATES[explanation.state].upper() if explanation.open else "RESOLVED"
+        lines = [
+            f"{state} {explanation.name} ({explanation.display_name}), "
+            f"opened {self._time(explanation.created, zone=True)}",
+            "",
+        ]
+        lines += [] if explanation.problem_state is None else [self._problem_state(explanation.problem_state)]
+        lines += _headlines(explanation)
         lines += _section("Failures that open no new alarm", ignored_events)
-        lines += _section("Alerts", (line for listed in found.alerts for line in self._alert(listed)))
-        lines += _section("Messages", map(self._delivery, found.told))
-        lines += _section("Held back", (f"{self._finding(finding)}{_by(finding.rule)}" for finding in found.held))
-        lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
-        lines += _section("Group", _group(found))
-        lines += _section("Windows and timing rules", map(self._timing, found.timing))
-        lines += _section("Events", (line for event in found.events for line in self._event(event)))
-        lines += _section("Decisions", (f"{self._timed(entry)}{_by(entry.rule)}" for entry in found.log))
-        lines += _section("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
-        lines += _section("Notification rules that do not match", _unmatched_lines(found))
-        lines += _section("Not shown", _left_out(found))
+        lines += _section("Alerts", (line for listed in explanation.alerts for line in self._alert(listed)))
+        lines += _section("Messages", map(self._delivery, explanation.told))
+        lines += _section("Held back", (f"{self._finding(finding)}{_by(finding.rule)}" for finding in explanation.held))
+        lines += _section("Next, unless somebody acknowledges", map(self._coming, explanation.next))
+        lines += _section("Group", _group(explanation))
+        lines += _section("Windows and timing rules", map(self._timing, explanation.timing))
+        lines += _section("Events", (line for event in explanation.events for line in self._event(event)))
+        lines += _section("Decisions", (f"{self._timed(entry)}{_by(entry.rule)}" for entry in explanation.log))
+        lines += _section(
+            "All messages",
+            map(self._delivery, explanation.messages if explanation.messages != explanation.told else ()),
+        )
+        lines += _section("Notification rules that do not match", _unmatched_lines(explanation))
+        lines += _section("Not shown", _left_out(explanation))
         return _printable(lines)
 
-    def trial(self, given: str, found: Sequence[RuleDryRun]) -> str:
+    def trial(self, given: str, dry_runs: Sequence[RuleDryRun]) -> str:
         """Return the output of a dry run of notification rules. ``given`` is the alarm as the user named it."""
-        lines = [] if found else [f"{given}: {NO_RULE}"]
-        for finding in found:
+        lines = [] if dry_runs else [f"{given}: {NO_RULE}"]
+        for finding in dry_runs:
             lines += [f"{given}, rule {finding.rule}", *(f"  {self._stage(result)}" for result in finding.stages)]
             plan = [f"    {self._timed(step)}" for step in finding.plan]
             lines += ["  if nobody acknowledges:", *plan] if plan else ["  nobody would be notified"]
@@ -63,12 +70,12 @@ class ExplanationFormatter:
             lines += (f"  {name}: {text}" for name, text in details.items() if text)
         return _printable(lines)
 
-    def _problem_state(self, found: ProblemState) -> str:
-        details = f"delivered to {', '.join(found.reached)}" if found.reached else found.text
-        author = f" (planned by {found.by})" if found.reason == "maintenance" and found.by else ""
-        name, rule = found.state.replace("_", " ").upper(), found.rule and _by(found.rule)
-        which = found.alert and f'the alert "{found.alert}": '
-        return f"{name}: {which}{_through(found.through)}{details}{author}{self._until(found.until)}{rule}"
+    def _problem_state(self, problem: ProblemState) -> str:
+        details = f"delivered to {', '.join(problem.reached)}" if problem.reached else problem.text
+        author = f" (planned by {problem.by})" if problem.reason == "maintenance" and problem.by else ""
+        name, rule = problem.state.replace("_", " ").upper(), problem.rule and _by(problem.rule)
+        which = problem.alert and f'the alert "{problem.alert}": '
+        return f"{name}: {which}{_through(problem.through)}{details}{author}{self._until(problem.until)}{rule}"
 
     def _alert(self, listed: AlertState) -> list[str]:
         state = listed.problem_state
@@ -90,60 +97,63 @@ class ExplanationFormatter:
     def _until(self, until: float | None) -> str:
         return "" if until is None else f", until {self._time(until)}"
 
-    def _finding(self, found: Finding) -> str:
-        people = f" (for {', '.join(found.people)})" if found.people else ""
-        details = f"{', '.join(found.happened)} to {found.detail}{people}" if found.happened else found.text
-        return f"{_through(found.through)}{details}{self._until(found.until)}"
+    def _finding(self, finding: Finding) -> str:
+        people = f" (for {', '.join(finding.people)})" if finding.people else ""
+        details = f"{', '.join(finding.happened)} to {finding.detail}{people}" if finding.happened else finding.text
+        return f"{_through(finding.through)}{details}{self._until(finding.until)}"
 
-    def _timed(self, found: Finding) -> str:
-        return f"{self._time(found.t)}  {self._finding(found)}"
+    def _timed(self, finding: Finding) -> str:
+        return f"{self._time(finding.t)}  {self._finding(finding)}"
 
-    def _coming(self, found: Finding) -> str:
-        wait = f"in {text_of(found.t - self.now)}" if found.t > self.now else "due"
-        return f"{self._time(found.t)} ({wait})  {self._finding(found)}{_by(found.rule)}"
+    def _coming(self, finding: Finding) -> str:
+        wait = f"in {text_of(finding.t - self.now)}" if finding.t > self.now else "due"
+        return f"{self._time(finding.t)} ({wait})  {self._finding(finding)}{_by(finding.rule)}"
 
-    def _delivery(self, found: Delivery) -> str:
-        what = f"{_through(found.through)}{', '.join(found.happened)}{found.receiver and f' to {found.receiver}'}"
-        answer = f"{found.digest and ' in a digest'}{found.answer and f': {found.answer}'}"
-        return f"{self._time(found.t)}  {what}{_by(found.rule)}  {self._outcome(found)}{answer}"
+    def _delivery(self, delivery: Delivery) -> str:
+        to = delivery.receiver and f" to {delivery.receiver}"
+        what = f"{_through(delivery.through)}{', '.join(delivery.happened)}{to}"
+        answer = f"{delivery.digest and ' in a digest'}{delivery.answer and f': {delivery.answer}'}"
+        return f"{self._time(delivery.t)}  {what}{_by(delivery.rule)}  {self._outcome(delivery)}{answer}"
 
-    def _outcome(self, found: Delivery) -> str:
-        if found.state == "failed":
-            return f"FAILED after {counted(found.attempts, 'attempt')}"
-        if found.state == "withdrawn":
+    def _outcome(self, delivery: Delivery) -> str:
+        if delivery.state == "failed":
+            return f"FAILED after {counted(delivery.attempts, 'attempt')}"
+        if delivery.state == "withdrawn":
             return "withdrawn"
-        if found.state != "waiting":
+        if delivery.state != "waiting":
             return "delivered"
-        is_later = found.next_attempt is not None and found.next_attempt > self.now
-        return f"NOT YET DELIVERED, next attempt {self._time(found.next_attempt or 0)}" if is_later else "WAITING"
+        is_later = delivery.next_attempt is not None and delivery.next_attempt > self.now
+        return f"NOT YET DELIVERED, next attempt {self._time(delivery.next_attempt or 0)}" if is_later else "WAITING"
 
-    def _timing(self, found: AppliedRule) -> str:
-        return f"{found.kind.replace('-', ' ')} {found.rule} {_EFFECTS[found.effect]}{self._until(found.until)}"
+    def _timing(self, applied: AppliedRule) -> str:
+        return f"{applied.kind.replace('-', ' ')} {applied.rule} {_EFFECTS[applied.effect]}{self._until(applied.until)}"
 
-    def _event(self, found: EventTrail) -> Iterator[str]:
-        where = "not in the event log" if found.trail is None else f"event {found.event_id}"
-        yield f"{self._time(found.t)}  {', '.join(found.steps)} ({where})"
-        yield from (f"  {_decision(decision)}" for decision in found.trail or ())
+    def _event(self, trail: EventTrail) -> Iterator[str]:
+        where = "not in the event log" if trail.trail is None else f"event {trail.event_id}"
+        yield f"{self._time(trail.t)}  {', '.join(trail.steps)} ({where})"
+        yield from (f"  {_decision(decision)}" for decision in trail.trail or ())
 
 
-def _headlines(found: AlarmExplanation) -> Iterator[str]:
-    messages = [message for message in found.messages if not message.earlier and WRITE_BACK not in message.happened]
+def _headlines(explanation: AlarmExplanation) -> Iterator[str]:
+    messages = [
+        message for message in explanation.messages if not message.earlier and WRITE_BACK not in message.happened
+    ]
     states = {message.state for message in messages}
     about_cause = [
-        message for message in found.messages if message.earlier and message.state == "sent" and not message.feed
+        message for message in explanation.messages if message.earlier and message.state == "sent" and not message.feed
     ]
-    if not found.matching:
+    if not explanation.matching:
         yield NO_RULE
-    if found.unnotified is not None:
-        yield f"NOBODY NOTIFIED: the rule {found.unnotified.rule} has not reached anybody who is responsible now."
+    if explanation.unnotified is not None:
+        yield f"NOBODY NOTIFIED: the rule {explanation.unnotified.rule} has not reached anybody who is responsible now."
     sent = [message for message in messages if message.state == "sent"]
     if sent:
-        yield from _describe_sent(sent, found)
+        yield from _describe_sent(sent, explanation)
     elif states:
         yield "No message has been delivered."
     elif about_cause:
         yield f"No message since this alarm opened. Its cause was reported earlier to: {_receivers(about_cause)}."
-    elif "cause" in found.withheld or found.incomplete:
+    elif "cause" in explanation.withheld or explanation.incomplete:
         yield "No message can be shown."
     else:
         yield "Nobody was told."
@@ -185,29 +195,29 @@ def _through(cause: str) -> str:
     return cause and f"about its cause {cause}: "
 
 
-def _group(found: AlarmExplanation) -> Iterator[str]:
-    if (cause := found.cause) is not None:
+def _group(explanation: AlarmExplanation) -> Iterator[str]:
+    if (cause := explanation.cause) is not None:
         yield f"behind {cause.name}: {describe_link(cause.by, cause.detail)} (canopsis why {cause.alarm_id})"
-    if (group := found.followers) is not None:
+    if (group := explanation.followers) is not None:
         yield f"the cause of {counted(group.alarms, 'alarm')}: {describe_link(group.by, group.detail)}"
 
 
-def _decision(found: Decision) -> str:
-    if found.engine == ENGINE:
-        return f"notification rule {found.rule}: {_DECIDED.get(found.what, found.what)} {found.reason}"
-    who = " ".join(filter(None, (found.engine.replace("-", " "), found.rule)))
-    return ": ".join(filter(None, (who, found.what, found.reason)))
+def _decision(decision: Decision) -> str:
+    if decision.engine == ENGINE:
+        return f"notification rule {decision.rule}: {_DECIDED.get(decision.what, decision.what)} {decision.reason}"
+    who = " ".join(filter(None, (decision.engine.replace("-", " "), decision.rule)))
+    return ": ".join(filter(None, (who, decision.what, decision.reason)))
 
 
-def _unmatched_lines(found: AlarmExplanation) -> Iterator[str]:
-    yield from (f"{unmatched.rule}: fails on {', '.join(unmatched.fields)}" for unmatched in found.unmatched)
-    if found.unmatched_total > len(found.unmatched):
-        yield f"and {found.unmatched_total - len(found.unmatched)} more"
+def _unmatched_lines(explanation: AlarmExplanation) -> Iterator[str]:
+    yield from (f"{unmatched.rule}: fails on {', '.join(unmatched.fields)}" for unmatched in explanation.unmatched)
+    if explanation.unmatched_total > len(explanation.unmatched):
+        yield f"and {explanation.unmatched_total - len(explanation.unmatched)} more"
 
 
-def _left_out(found: AlarmExplanation) -> Iterator[str]:
-    yield from (f"{_WITHHELD[each]}: beyond your rights or scope" for each in found.withheld)
-    if found.incomplete:
+def _left_out(explanation: AlarmExplanation) -> Iterator[str]:
+    yield from (f"{_WITHHELD[part]}: beyond your rights or scope" for part in explanation.withheld)
+    if explanation.incomplete:
         yield "messages older than 30 days, and the middle of a long series"
 
 

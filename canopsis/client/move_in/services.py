@@ -86,10 +86,10 @@ def _fetch_pagerduty(client: ServiceClient, now: datetime) -> Document:
     users = _pagerduty_list(client, "/users", {"include[]": "contact_methods"})
     period = {"since": (now - _MARGIN).isoformat(), "until": (now + CHECKED_PERIOD + _MARGIN).isoformat()}
     schedules = []
-    for each in _pagerduty_list(client, "/schedules", {}):
-        path = _path("/schedules", each)
+    for listed_schedule in _pagerduty_list(client, "/schedules", {}):
+        path = _path("/schedules", listed_schedule)
         # PagerDuty converts a schedule's working hours to the requested time zone, so request the schedule's own.
-        schedule = client.get(path, period | {"time_zone": each["time_zone"]})["schedule"]
+        schedule = client.get(path, period | {"time_zone": listed_schedule["time_zone"]})["schedule"]
         overrides = client.get(f"{path}/overrides", period | {"until": (now + _OVERRIDE_PERIOD).isoformat()})
         schedules.append(schedule | {"overrides": overrides["overrides"]})
     try:

@@ -227,6 +227,6 @@ def nesting_depths(children: Mapping[str, Iterable[str]]) -> dict[str, int]:
 def count_levels(start: str, neighbours_of: Callable[[str], Iterable[str]]) -> int:
     """Count the levels of business services above or below ``start``, up to ``MAX_DEPTH``."""
     level, count = {start}, 0
-    while count < MAX_DEPTH and (level := {neighbour for each in level for neighbour in neighbours_of(each)}):
+    while count < MAX_DEPTH and (level := {neighbour for member in level for neighbour in neighbours_of(member)}):
         count += 1
     return count

@@ -68,7 +68,7 @@ def _sentence(graph: Graph, node: Node, members: list[MemberHealth]) -> str:
     if not status.state:
         return f"{label} is OK ({working}){', but has lost its redundancy' if status.redundancy_lost else ''}."
     named = [_describe(graph, member) for member in members if member.is_cause][:_MAX_NAMED]
-    more = sum(each in node.causes for _, each in node.failing.values()) - len(named)
+    more = sum(member in node.causes for _, member in node.failing.values()) - len(named)
     causes = "; ".join(named) + (f"; and {more} more" if more else "")
     start = f"{label} {_predicate(status)} ({working}, needs {node.definition.needs})"
     return f"{start}: {causes}." if causes else f"{start}."

@@ -48,7 +48,7 @@ class ReportFrame:
             for correction in corrections
             if correction.start < self.measured.stop and self.measured.start < correction.stop
         ]
-        while_open = sum(each.created < self.period.stop for each in own)
+        while_open = sum(correction.created < self.period.stop for correction in own)
         return [own[:count] for count in range(while_open, len(own) + 1)]
 
 

@@ -131,7 +131,7 @@ def propose_corrections(recorded: History, replayed: Intervals, span: Period) ->
     for piece in true.pieces(span):
         for measured in replace(recorded, corrections=()).pieces(Period(piece.start, piece.stop)):
             part = Period(measured.start, measured.stop)
-            is_corrected = all(each.category == piece.category for each in recorded.pieces(part))
+            is_corrected = all(recorded_piece.category == piece.category for recorded_piece in recorded.pieces(part))
             is_outside_hours = totals_of([measured], part).outside_hours == part.stop - part.start
             if measured.category != piece.category and not is_corrected and not is_outside_hours:
                 yield Proposal(

@@ -169,8 +169,8 @@ def _evaluate(rule: Needs, counts: tuple[tuple[Status, Weight], ...]) -> tuple[S
     # Planned work must not hide a milder problem of another member.
     unplanned = {status: Status(status.unexcused_state) if status.excused else status for status, _ in counts}
     unplanned_counts: dict[Status, Weight] = {}
-    for each, weight in counts:
-        unplanned_counts[unplanned[each]] = unplanned_counts.get(unplanned[each], 0) + weight
+    for member_state, weight in counts:
+        unplanned_counts[unplanned[member_state]] = unplanned_counts.get(unplanned[member_state], 0) + weight
     rest, rest_causes = rule.combine(unplanned_counts)
     if rest.no_data or not rest_causes:
         return status, causes

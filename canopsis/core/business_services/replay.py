@@ -27,7 +27,7 @@ def replay(graph: Graph, timelines: Mapping[str, Sequence[Transition]]) -> Itera
     holds the statuses as of that change.
     """
     # The sort is stable: of two changes of a member in one second, the later one stays.
-    changes = sorted(((key, each) for key, own in timelines.items() for each in own), key=lambda x: x[1].start)
+    changes = sorted(((key, interval) for key, own in timelines.items() for interval in own), key=lambda x: x[1].start)
     last: dict[str, object] = {}
     for start, simultaneous in groupby(changes, lambda change: change[1].start):
         for entity_id, transition in simultaneous:

@@ -193,8 +193,8 @@ class Event:
 
     def _listed(self, name: str) -> Iterator[tuple[Any, str | None]]:
         """Yield (value, time zone name) for each value of a repeatable iCalendar property, such as EXDATE."""
-        found = self.component.get(name, [])
-        for line in found if isinstance(found, list) else [found]:
+        properties = self.component.get(name, [])
+        for line in properties if isinstance(properties, list) else [properties]:
             for value in getattr(line, "dts", [line]):
                 yield getattr(value, "dt", value), _zone(line)
 

@@ -48,8 +48,8 @@ def find_start(timing: Timing, reference: date) -> datetime | None:
     if not timing.rule:
         wall = timing.wall(timing.start)
         return wall if names_start(reference, wall) else None
-    found = next(_recurrence(timing, parts_of(timing.rule)).since(as_time(reference)), None)
-    return found if found is not None and names_start(reference, found) else None
+    occurrence = next(_recurrence(timing, parts_of(timing.rule)).since(as_time(reference)), None)
+    return occurrence if occurrence is not None and names_start(reference, occurrence) else None
 
 
 def as_time(reference: date) -> datetime:
@@ -88,7 +88,7 @@ def moved_from(timing: Timing, split: datetime, changed: Timing) -> Timing:
         if as_time(skipped) > split
     ]
     extra_starts = [extra.start + shift for extra in timing.extra if timing.wall(extra.start) > split]
-    extra = [Occurrence(each, each + (stop - start)) for each in extra_starts]
+    extra = [Occurrence(extra_start, extra_start + (stop - start)) for extra_start in extra_starts]
     rule = _moved_rule(timing, split, shift, days.days) if timing.rule else ""
     return Timing(start, stop, changed.is_all_day, rule, skipped, extra)
 

@@ -89,7 +89,7 @@ def zone_like(name: str, definition: list[Observance], year: int, fallback: Zone
         # A series goes on for years, and zones that agree today may not agree then.
         return max(matching, key=lambda zone: sum(_agreement(zone, samples)))
 
-    offsets = {value[:5] for each in definition for value in each.values("TZOFFSETTO")}
+    offsets = {value[:5] for observance in definition for value in observance.values("TZOFFSETTO")}
     if offsets == {f"{datetime(year, month, 1, tzinfo=fallback):%z}" for month in (1, 7)}:
         return fallback
     remedy = f"import it with a timezone whose offsets are {' and '.join(sorted(offsets))}" if offsets else "correct it"
@@ -103,7 +103,9 @@ def _samples(definition: list[Observance], years: range) -> list[_Sample]:
     """Sample a VTIMEZONE's UTC offset in each winter and summer, and before and after each clock change."""
     with_year_before = range(years.start - 1, years.stop)
     changes = sorted(
-        (onset, each.offset("TZOFFSETTO")) for each in definition for onset in each.onsets(with_year_before)
+        (onset, observance.offset("TZOFFSETTO"))
+        for observance in definition
+        for onset in observance.onsets(with_year_before)
     )
     moments = [datetime(year, month, 15, tzinfo=UTC) for year in years for month in (1, 7)]
     # Files are often an hour or two off about the moment of the change, but not about its day.

@@ -167,12 +167,12 @@ def decode(body: bytes) -> list[dict[str, Any]]:
     return elements_of(loads(body))
 
 
-def elements_of(found: object) -> list[dict[str, Any]]:
+def elements_of(payload: object) -> list[dict[str, Any]]:
     """Return a decoded object, or a non-empty array of objects, as a list. Otherwise raise InvalidEvent."""
-    several = isinstance(found, list)
-    elements: list[Any] = found if isinstance(found, list) else [found]
+    several = isinstance(payload, list)
+    elements: list[Any] = payload if isinstance(payload, list) else [payload]
     if not elements:
-        raise InvalidEvent("body", found, "an object, or an array of at least one")
+        raise InvalidEvent("body", payload, "an object, or an array of at least one")
     for index, element in enumerate(elements):
         if type(element) is not dict:
             raise InvalidEvent(f"[{index}]" if several else "body", element, "an object, or an array of objects")

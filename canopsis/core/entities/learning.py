@@ -36,20 +36,20 @@ def extract_fact_update(extra: Mapping[str, Any], own: KnownEntity, pinned: Coll
         value = extra.get(name)
         if value is None or value == getattr(own, name) or name in pinned:
             continue
-        found = _hosts(value) if name == "parents" else name_of(value) if isinstance(value, str) else None
-        is_invalid_name = name != "parents" and value and not found
-        if found is None or is_invalid_name:
+        parsed = _hosts(value) if name == "parents" else name_of(value) if isinstance(value, str) else None
+        is_invalid_name = name != "parents" and value and not parsed
+        if parsed is None or is_invalid_name:
             allowed = f"at most {facts.MAX_PARENTS} host names" if name == "parents" else NAMES
             update.refused.append(str(InputError(name, value, allowed)))
-        elif found != getattr(own, name):
-            update.fields[name] = found
+        elif parsed != getattr(own, name):
+            update.fields[name] = parsed
     update.refused += map(str, _take_infos(extra.get(INFOS), own, pinned, update.infos))
     return update
 
 
 def _hosts(value: object) -> tuple[str, ...] | None:
     given = value.split(",") if isinstance(value, str) else value
-    if not isinstance(given, list) or len(given) > facts.MAX_PARENTS or not all(type(each) is str for each in given):
+    if not isinstance(given, list) or len(given) > facts.MAX_PARENTS or not all(type(host) is str for host in given):
         return None
     return tuple(dict.fromkeys(filter(None, map(name_of, given))))
 

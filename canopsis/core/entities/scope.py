@@ -60,18 +60,18 @@ class Scope:
 
     def resolved(self, find: Callable[[Selection], Members]) -> Scope:
         """Return a copy of the scope in which each search, such as ``team:network``, has its results from ``find``."""
-        found = (
+        resolved_sides = (
             {replace(selection, members=find(selection)) for selection in _selections(side)} for side in self.sides
         )
-        return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, found, strict=True)))
+        return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, resolved_sides, strict=True)))
 
 
 def _patterns(side: MatcherSet) -> frozenset[str]:
-    return frozenset(each for each in side if isinstance(each, str))
+    return frozenset(entry for entry in side if isinstance(entry, str))
 
 
 def _selections(side: MatcherSet) -> list[Selection]:
-    return [each for each in side if isinstance(each, Selection)]
+    return [entry for entry in side if isinstance(entry, Selection)]
 
 
 def check(patterns: Sequence[str], field: str) -> None:

@@ -60,7 +60,7 @@ class Members:
 
 @lru_cache(100)
 def _expressions(hosts: frozenset[str]) -> tuple[str, ...]:
-    return tuple(f"^(?:component|resource):{each}(?:/|$)" for each in wildcards.one_of(hosts))
+    return tuple(f"^(?:component|resource):{expression}(?:/|$)" for expression in wildcards.one_of(hosts))
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ def selection_of(terms: Iterable[tuple[str, str]]) -> Selection:
     for name, value in terms:
         search.like(**{name: value})
         values.setdefault((FIELDS.get(name, name), value if name == "tag" else ""), set()).add(value)
-    return Selection(frozenset(Term(field, frozenset(each)) for (field, _), each in values.items()))
+    return Selection(frozenset(Term(field, frozenset(accepted)) for (field, _), accepted in values.items()))
 
 
 def read(entry: str, field: str) -> Selection:

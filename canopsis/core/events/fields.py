@@ -212,8 +212,8 @@ def _scale(text: str) -> tuple[int, ...] | None:
     if text in NAMED_SCALES:
         return NAMED_SCALES[text]
     words = [_WORDS.get(word.strip().lower()) for word in text.split(",")]
-    found = tuple(word for word in words if word is not None)
-    return found if len(words) == len(found) == len(_WORDS) else None
+    present_words = tuple(word for word in words if word is not None)
+    return present_words if len(words) == len(present_words) == len(_WORDS) else None
 
 
 def is_scale(text: str) -> bool:

@@ -152,14 +152,14 @@ class _LenientParser:
         self._end_words(at)
         return items
 
-    def _item(self, found: re.Match[str]) -> tuple[int, PerfData | None]:
+    def _item(self, match: re.Match[str]) -> tuple[int, PerfData | None]:
         """Parse one well-formed ``label=value`` entry. Return where it ends in the text, and its metric if valid."""
-        if found["value"] is None:
-            self._end_words(found.start())
-            return found.end(), None
-        if self._stray_words_start < 0 and (item := _nagios_item(found)):
-            return found.end(), item
-        return self._malformed_item(found.start())
+        if match["value"] is None:
+            self._end_words(match.start())
+            return match.end(), None
+        if self._stray_words_start < 0 and (item := _nagios_item(match)):
+            return match.end(), item
+        return self._malformed_item(match.start())
 
     def _malformed_item(self, at: int) -> tuple[int, PerfData | None]:
         """Parse one malformed entry. Return where it ends in the text, and its metric if one can be recovered."""
@@ -175,21 +175,21 @@ class _LenientParser:
         self._leave_out(at, end)
         return end, None
 
-    def _label(self, found: re.Match[str]) -> str:
+    def _label(self, match: re.Match[str]) -> str:
         """Return a metric's name, including preceding words of an unquoted label, or an empty string if invalid."""
         start, self._stray_words_start = self._stray_words_start, -1
-        single, double, bare = found.groups()
+        single, double, bare = match.groups()
         if bare is None:
-            self._leave_out_words(start, found.start())
+            self._leave_out_words(start, match.start())
             return name_of(double if single is None else single.replace("''", "'"))
         if start < 0:
             return name_of(bare)
-        if found.end() - start <= MAX_NAME and _PLAIN_WORDS.fullmatch(self._text, start, found.start()):
-            joined = name_of(self._text[start : found.end() - 1])
+        if match.end() - start <= MAX_NAME and _PLAIN_WORDS.fullmatch(self._text, start, match.start()):
+            joined = name_of(self._text[start : match.end() - 1])
             if joined:
                 self._warnings.add("perf_data", joined, "is taken as one label", "labels with spaces in quotes")
                 return joined
-        self._leave_out_words(start, found.start())
+        self._leave_out_words(start, match.start())
         return name_of(bare)
 
     def _value(self, metric: str, segment: str, *, bare: bool) -> PerfData | None:
@@ -255,9 +255,9 @@ def _after_gap(text: str, at: int) -> int:
     return gap.end() if gap else at
 
 
-def _nagios_item(found: re.Match[str]) -> PerfData | None:
+def _nagios_item(match: re.Match[str]) -> PerfData | None:
     """Build a metric from a match of the standard syntax. Return None if its value is ``U`` or a part is invalid."""
-    single, double, metric, value, unit, warn, crit, low, high = found.groups()
+    single, double, metric, value, unit, warn, crit, low, high = match.groups()
     if value is None:
         return None
     if metric is None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import datetime
 
 
-def parse_iso_timestamp(found: object) -> float | None:
+def parse_iso_timestamp(text: object) -> float | None:
     """Parse an ISO 8601 time with a zone into epoch seconds. Return None if invalid or Go's zero time (year 1)."""
-    if not isinstance(found, str):
+    if not isinstance(text, str):
         return None
     try:
-        moment = datetime.fromisoformat(found)
+        moment = datetime.fromisoformat(text)
     except ValueError:
         return None
     return moment.timestamp() if moment.tzinfo is not None and moment.year > 1 else None

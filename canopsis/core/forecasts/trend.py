@@ -66,7 +66,7 @@ def seconds_left(hours: Hours) -> float | None:
         return 0.0
     # Skip the daily scale if more is free now than at any time yesterday: somebody has freed space.
     estimates = [_seconds_left_at_scale(hours, scale) for scale in SCALES if scale.hours == 1 or free <= max(yesterday)]
-    return min((each for each in estimates if each is not None), default=None)
+    return min((estimate for estimate in estimates if estimate is not None), default=None)
 
 
 def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:

@@ -91,7 +91,7 @@ def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
     stop = max(datetime.fromtimestamp(int(now), UTC), start + timedelta(milliseconds=1))
     if not window.get("rrule"):
         return [{**window, "stop": stop}]
-    skipped = [_local_start(window, each).isoformat() for each in running]
+    skipped = [_local_start(window, period).isoformat() for period in running]
     return [
         {**window, "exceptions": [*window.get("exceptions", ()), *skipped]},
         without_recurrence(window)

@@ -72,8 +72,8 @@ def _parse_steps(text: str, where: str) -> tuple[Selector, ...]:
 def _follow(value: Any, steps: Sequence[Selector]) -> object:  # noqa: ANN401 - any JSON value
     for position, step in enumerate(steps):
         if step is None and isinstance(value, list):
-            each = (_follow(item, steps[position + 1 :]) for item in value)
-            return [found for found in each if found is not ABSENT]
+            results = (_follow(item, steps[position + 1 :]) for item in value)
+            return [result for result in results if result is not ABSENT]
         if not _has_step(value, step):
             return ABSENT
         value = value[step]

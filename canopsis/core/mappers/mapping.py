@@ -145,7 +145,7 @@ def _text_getter(text: str, where: str) -> Getter:
 def _list_getter(items: list[Getter]) -> Getter:
     def get(subject: MappingInput) -> object:
         values = (item(subject) for item in items)
-        return [each for each in values if each is not ABSENT and each is not None]
+        return [result for result in values if result is not ABSENT and result is not None]
 
     return get
 
@@ -165,11 +165,11 @@ def _lookup_getter(definition: Mapping[str, Any], where: str) -> Getter:
         invalid = to_input_error(error, definition, Lookup)
         raise invalid.at(f"{where}.{invalid.field}") from None
     texts = [lookup.source] if isinstance(lookup.source, str) else lookup.source
-    found = _first_non_empty([_text_getter(text, f"{where}.from") for text in texts])
+    get_key = _first_non_empty([_text_getter(text, f"{where}.from") for text in texts])
 
     def get(subject: MappingInput) -> object:
         try:
-            value = found(subject)
+            value = get_key(subject)
             return value if value is ABSENT else _convert_and_map(lookup, value)
         except RuleFailure:
             if lookup.default is ABSENT:

@@ -98,7 +98,7 @@ class MappedItem:
 
 def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
     decode = [Path(text, f"decode[{index}]") for index, text in enumerate(rule.decode)]
-    each = Path(rule.each, "each") if rule.each else None
+    items_path = Path(rule.each, "each") if rule.each else None
     writes = compile_setters(rule.fields)
     find_groups = compile_groups(rule.pattern)
 
@@ -108,7 +108,7 @@ def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
             context["match"] = find_groups(payload)
         for path in decode:
             payload = path.replaced(payload, _decode_json)
-        items = [payload] if each is None else each.find(payload, payload)
+        items = [payload] if items_path is None else items_path.find(payload, payload)
         if isinstance(items, list):
             for item in items:
                 yield _build_event(MappingInput(payload, item, context), writes)
@@ -163,13 +163,13 @@ class _TestChecker:
     where: str
     name: str
 
-    def assert_equal(self, field: str, found: object, expected: object, why: str = "") -> None:
-        if found == expected and isinstance(found, bool) == isinstance(expected, bool):
+    def assert_equal(self, field: str, actual: object, expected: object, why: str = "") -> None:
+        if actual == expected and isinstance(actual, bool) == isinstance(expected, bool):
             return
         path = f"{self.where}.{field}"
-        message = f"{path}: {self.name} expects {shorten(expected)} and found {shorten(found)}"
+        message = f"{path}: {self.name} expects {shorten(expected)} and found {shorten(actual)}"
         allowed = f"{shorten(expected)}, as {self.name} expects"
-        raise InputError(path, found, allowed, f"{message} ({why})" if why else message)
+        raise InputError(path, actual, allowed, f"{message} ({why})" if why else message)
 
 
 def _map_sample(
@@ -187,11 +187,11 @@ def _map_sample(
             if matches(document)
             else iter([InvalidEvent(where, document, allowed, problem=problem, advice=advice)])
         )
-        for found in outcomes:
+        for outcome in outcomes:
             try:
-                if isinstance(found, InvalidEvent):
-                    raise found
-                events.append(normalise(found | TEST_SOURCE, TEST_TIME))
+                if isinstance(outcome, InvalidEvent):
+                    raise outcome
+                events.append(normalise(outcome | TEST_SOURCE, TEST_TIME))
             except InvalidEvent as error:
                 refused.append(error)
     return events, refused[0] if refused else None

@@ -35,8 +35,12 @@ class Index:
                 unindexed.append(position)
         self._field_tables = _field_tables(keyed)
         self._searches = [
-            (patterns.reader(field), RegexSet([regex for regex, _ in found]), [position for _, position in found])
-            for field, found in by_regex.items()
+            (
+                patterns.reader(field),
+                RegexSet([regex for regex, _ in regex_entries]),
+                [position for _, position in regex_entries],
+            )
+            for field, regex_entries in by_regex.items()
         ]
         self._shared, self._always = _group_by_condition(known, unindexed)
 
@@ -53,7 +57,7 @@ class Index:
             value = read(subject)
             for item in value if isinstance(value, list) else (value,):
                 if type(item) is str and (matching := regexes.matching(item)):
-                    matched.update(positions[each] for each in matching)
+                    matched.update(positions[regex_index] for regex_index in matching)
         for matches, places in self._shared:
             if matches(subject):
                 matched.update(places)
@@ -78,10 +82,10 @@ def _field_tables(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, P
     ]
 
 
-def _look_up(value: object, values: Values, found: set[int]) -> None:
+def _look_up(value: object, values: Values, matched: set[int]) -> None:
     for item in value if isinstance(value, list) else (value,):
         if isinstance(item, (str, int, float)):
-            found.update(values.get((type(item) is bool, item), ()))
+            matched.update(values.get((type(item) is bool, item), ()))
 
 
 def _group_by_condition(

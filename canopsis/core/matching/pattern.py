@@ -226,11 +226,11 @@ def _scalar(value: object, path: str) -> object:
     raise InvalidPattern(path, value, "a text, a number, true, false or null")
 
 
-def _values_equal(found: object, value: object) -> bool:
+def _values_equal(actual: object, value: object) -> bool:
     """Compare two values as patterns do: true does not equal 1, and null equals a missing field."""
     if value is None:
-        return found is None or found is ABSENT
-    return bool(found == value) and (type(found) is bool) == (type(value) is bool)
+        return actual is None or actual is ABSENT
+    return bool(actual == value) and (type(actual) is bool) == (type(value) is bool)
 
 
 def _equals(operand: object, path: str) -> _Test:
@@ -243,10 +243,10 @@ def _equals(operand: object, path: str) -> _Test:
 def _for_any_item(test: _Test) -> _Test:
     """Wrap a test so that it also accepts a list in which any item passes."""
 
-    def combined_test(found: object) -> bool:
-        if isinstance(found, list):
-            return any(test(item) for item in found)
-        return test(found)
+    def combined_test(actual: object) -> bool:
+        if isinstance(actual, list):
+            return any(test(item) for item in actual)
+        return test(actual)
 
     return combined_test
 

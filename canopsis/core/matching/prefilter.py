@@ -19,10 +19,15 @@ class Prefilter:
 
     def __init__(self, given: Sequence[Pattern], lasting: Set[str]) -> None:
         parts = [
-            {name: each[name] for name in each if patterns.fields_in({name: each[name]}) <= lasting} for each in given
+            {
+                name: alternative[name]
+                for name in alternative
+                if patterns.fields_in({name: alternative[name]}) <= lasting
+            }
+            for alternative in given
         ]
         entity_patterns = [part for part in parts if part]
-        event_patterns = [each for each, part in zip(given, parts, strict=True) if not part]
+        event_patterns = [alternative for alternative, part in zip(given, parts, strict=True) if not part]
         self._matchers = [patterns.compile(pattern) for pattern in entity_patterns]
         self._entity_index, self._event_index = Index(entity_patterns), Index(event_patterns)
         self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, event_patterns))

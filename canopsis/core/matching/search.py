@@ -148,8 +148,8 @@ def write(words: Collection[str]) -> str:
     return " ".join(word if '"' in word else _ARGUMENT.sub(_with_quotes, word, count=1) for word in words)
 
 
-def _with_quotes(found: re.Match[str]) -> str:
-    sign, family, key, name, value = found.groups("")
+def _with_quotes(match: re.Match[str]) -> str:
+    sign, family, key, name, value = match.groups("")
     return sign + (f"{family}{_quote(key)}:" if family else name) + _quote(value)
 
 

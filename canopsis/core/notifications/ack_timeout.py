@@ -32,7 +32,7 @@ def find_ack_timeout(
     if event.alert_fingerprint and (target := find_target(event, alarm.alerts)):
         alarm = structs.replace(alarm, alerts=[target])
     muted = [alarm, *(follower for follower in followers.get(alarm.id, ()) if follower.state)]
-    alerts = [alert for each in muted for alert in _alerts_to_match(each)]
+    alerts = [alert for muted_alarm in muted for alert in _alerts_to_match(muted_alarm)]
     return min((timeout for rule, timeout in limiting if any(map(rule.matches, alerts))), default=None)
 
 

@@ -82,7 +82,7 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
         for result in results.values()
         if result.outcome != "skipped" or (result.summary and result.summary not in reported_titles)
     ]
-    return [each for _, each in ranked], shown
+    return [entry for _, entry in ranked], shown
 
 
 def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventImportResult, list[Override]]:

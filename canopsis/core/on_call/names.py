@@ -96,12 +96,12 @@ class ContactMatcher:
         """Return the id of the one contact that a calendar event refers to. Raises InputError if that is unclear."""
         mentions = self._mentions(title)
         declined = self._guests_among(self._aliases, guests.declined) | self._guests_among(self._known, guests.declined)
-        found = self._by_alias(title, guests) or self._by_name(mentions, guests)
-        if len(found - declined) == 1:
-            return (found - declined).pop()
+        person = self._by_alias(title, guests) or self._by_name(mentions, guests)
+        if len(person - declined) == 1:
+            return (person - declined).pop()
 
-        if len(found - declined) > 1:
-            names = " and ".join(sorted(found - declined))
+        if len(person - declined) > 1:
+            names = " and ".join(sorted(person - declined))
             expected, problem = f"one contact, not {names}", f"{{value}} matches several contacts: {names}"
         elif declined:
             names = " and ".join(sorted(declined))
@@ -138,13 +138,13 @@ class ContactMatcher:
         return mentions.contacts | invited
 
     def _guests_among(self, known: Mapping[_Words, set[str]], guests: Sequence[Guest]) -> set[str]:
-        found: set[str] = set()
+        contact_ids: set[str] = set()
         for guest in guests:
             name = _words(guest.name)
             # A first name alone, with an unknown address, is too ambiguous to match.
             by_name = known.get(name, set()) if len(name) > 1 or known is self._aliases else set()
-            found |= known.get(_words(guest.address)) or by_name
-        return found
+            contact_ids |= known.get(_words(guest.address)) or by_name
+        return contact_ids
 
     def _mentions(self, title: str) -> _Mentions:
         if exported_title := _NAMED.fullmatch(title):
@@ -203,7 +203,7 @@ def _matches(known: Mapping[_Words, set[str]], words: _Words) -> Iterator[tuple[
     start = 0
     while start < len(words):
         stops = range(min(start + _MAX_WORDS, len(words)), start, -1)
-        stop = next((each for each in stops if words[start:each] in known), None)
+        stop = next((position for position in stops if words[start:position] in known), None)
         if stop is not None:
             yield start, stop, known[words[start:stop]]
         start = stop or start + 1

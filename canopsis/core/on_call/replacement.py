@@ -38,7 +38,7 @@ def _replace_addresses(item: Mapping[str, Any], old: str, new: str) -> dict[str,
     changed = dict(item)
     old_addresses = {f"{kind}:{old}" for kind in ("contact", *ACCOUNT_KINDS)}
     for field in item.keys() & {"to", "fallback", "announce"}:
-        addresses = (f"contact:{new}" if each in old_addresses else each for each in item[field])
+        addresses = (f"contact:{new}" if address in old_addresses else address for address in item[field])
         changed[field] = list(dict.fromkeys(addresses))
     return changed
 

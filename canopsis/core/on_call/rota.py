@@ -99,7 +99,8 @@ class Rota(ConfigObject, kw_only=True):
         converted = with_zone_offsets(document, zone, recurs=True)
         if isinstance(given := document.get("overrides"), list):
             converted["overrides"] = [
-                with_zone_offsets(each, zone, recurs=False) if isinstance(each, dict) else each for each in given
+                with_zone_offsets(override, zone, recurs=False) if isinstance(override, dict) else override
+                for override in given
             ]
         return converted
 

@@ -95,9 +95,9 @@ def _override_intervals(
     for at, number in sorted(edge for edge in edges if edge[0] < until):
         if at > since:
             spend(len(active))
-            yield at, [overrides[each] for each in sorted(active)]
+            yield at, [overrides[position] for position in sorted(active)]
         active ^= {number}
-    yield until, [overrides[each] for each in sorted(active)]
+    yield until, [overrides[position] for position in sorted(active)]
 
 
 def _regular_shift(rota: Rota, now: float) -> Shift:

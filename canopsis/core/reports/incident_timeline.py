@@ -128,9 +128,9 @@ def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
             last = max(followers, key=_last_state_change)
             yield _Entry(_last_state_change(last), texts["last_follower"], "", alarm_name(last))
 
-    for each in (delivery for own in incident.deliveries.values() for delivery in own):
-        details = each.answer if each.state == "failed" else each.subject
-        yield _Entry(each.t, texts[each.state], each.receiver or each.rule, details)
+    for sent in (delivery for own in incident.deliveries.values() for delivery in own):
+        details = sent.answer if sent.state == "failed" else sent.subject
+        yield _Entry(sent.t, texts[sent.state], sent.receiver or sent.rule, details)
 
 
 def escape_markdown(text: str, limit: int = _MAX_CELL) -> str:

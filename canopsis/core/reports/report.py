@@ -257,4 +257,4 @@ def build_workloads(
         )
         for contact in listed
     ]
-    return sorted(workloads, key=lambda each: (-each.current.night, -each.current.pages, each.name))
+    return sorted(workloads, key=lambda workload: (-workload.current.night, -workload.current.pages, workload.name))

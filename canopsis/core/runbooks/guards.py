@@ -97,7 +97,7 @@ def check_launch(
         return "The runbook no longer matches the alarm."
     if run.labels and not _is_firing_unhandled(run.labels, alert):
         return "Its alert has ended, or somebody handles it."
-    return _check_limits(run, [each for each in related if each.id != run.id], now)
+    return _check_limits(run, [other for other in related if other.id != run.id], now)
 
 
 def _unmuted_subjects(alert: Alert) -> list[Alert]:

@@ -40,7 +40,7 @@ def _spans_by_weekday(hours: tuple[str, ...]) -> list[list[tuple[int, int]]]:
         by_weekday[day].append((offset, min(end, _DAY)))
         if end > _DAY:
             by_weekday[(day + 1) % 7].append((0, end - _DAY))
-    return [sorted(each) for each in by_weekday]
+    return [sorted(day_spans) for day_spans in by_weekday]
 
 
 @lru_cache(200)
@@ -67,7 +67,7 @@ def list_covered_periods(
         midnight = datetime.combine(day, time.min)
         for span in by_weekday[SUNDAY if is_holiday else day.weekday()]:
             spend(_STEPS_PER_PERIOD)
-            start, stop = (int(earliest(midnight + timedelta(seconds=each), zone)) for each in span)
+            start, stop = (int(earliest(midnight + timedelta(seconds=offset), zone)) for offset in span)
             if periods and start <= periods[-1].stop:
                 periods[-1] = Period(periods[-1].start, max(stop, periods[-1].stop))
             else:

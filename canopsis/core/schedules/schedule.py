@@ -65,7 +65,7 @@ class Schedule:
             if given is None or given.year not in YEARS:
                 allowed = f"the {name} of the first period, from {YEARS[0]} to {YEARS[-1]}, as there is an rrule"
                 raise InputError(name, given and given.isoformat(), allowed)
-        first, last = (local(each, zone) for each in self._once)
+        first, last = (local(moment, zone) for moment in self._once)
         self._length = last - first if last > first else timedelta(seconds=self._once.stop - self._once.start)
         self._recurrence = Recurrence(rrule, first, zone)
         spend(_STEPS_PER_EXCEPTION * len(exceptions))

@@ -34,7 +34,7 @@ def earliest(wall: datetime, zone: ZoneInfo) -> float:
     if before <= after:
         return before
     seconds = range(int(after), int(before) + 1)
-    return float(seconds[bisect_left(seconds, wall, key=lambda each: local(each, zone))])
+    return float(seconds[bisect_left(seconds, wall, key=lambda moment: local(moment, zone))])
 
 
 def latest(wall: datetime, zone: ZoneInfo) -> float:

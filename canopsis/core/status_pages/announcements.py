@@ -43,7 +43,7 @@ class Announcement(msgspec.Struct, frozen=True, kw_only=True):
 
 def announce_update(update: IncidentUpdate, all_updates: Sequence[IncidentUpdate]) -> Announcement:
     """Address an update to everybody whom its incident has concerned so far, so that they all learn of its end."""
-    earlier = [each for each in all_updates if each.incident == update.incident and each.created <= update.created]
+    earlier = [other for other in all_updates if other.incident == update.incident and other.created <= update.created]
     named = [[service.business_service for service in posted.services] for posted in (update, *earlier)]
     services = sorted(set().union(*named)) if all(named) else []
     return Announcement(id=update.id, page=update.page, created=update.created, services=services, update=update)

@@ -83,7 +83,7 @@ def summarise(history: History, day: date, span: Period) -> Day:
         condition=condition,
         totals=totals,
         seconds=tuple((status, seconds[status]) for status in _WORST_FIRST if status in seconds),
-        outages=tuple(Period(each[0].start, each[-1].stop) for each in down),
+        outages=tuple(Period(outage[0].start, outage[-1].stop) for outage in down),
     )
 
 

@@ -149,17 +149,17 @@ def _describe_followers(evidence: Evidence) -> str:
     return f"{evidence.subject} was followed by {followers}{where}, {often}."
 
 
-def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
+def _evidence(cause: str, followers: Iterable[str], sequences: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
     """Summarise how often the alarm kinds in ``followers`` began soon after ``cause``, to justify a suggestion.
 
-    ``found`` has the statistics of each such pair. The summary uses their lowest count and their median delay.
+    ``sequences`` has the statistics of each such pair. The summary uses their lowest count and their median delay.
     """
     return Evidence(
         subject=cause,
         followers=sorted(followers),
-        times=min(suggestion.times for suggestion in found),
-        out_of=found[0].out_of,
-        seconds=round(median(suggestion.lag for suggestion in found)),
+        times=min(suggestion.times for suggestion in sequences),
+        out_of=sequences[0].out_of,
+        seconds=round(median(suggestion.lag for suggestion in sequences)),
         same_host=same_host,
     )
 
@@ -193,7 +193,7 @@ def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> b
 
 def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterator[Suggestion]:
     checks = {entity_id: own[0] for entity_id, own in by_entity.items()}
-    by_host = _index((each for own in by_entity.values() for each in own), lambda each: each.host)
+    by_host = _index((opening for own in by_entity.values() for opening in own), lambda opening: opening.host)
     sequences = [
         sequence
         for sequence in find_sequences(Onset(x.opened, name, "") for name, own in by_entity.items() for x in own)
@@ -217,10 +217,10 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         elif parent is None or checks[sequence.cause].service is not None:
             by_rule[sequence.cause].append(sequence)
 
-    for cause, found in as_parent.items():
-        parent_name, hosts = checks[cause].name, {checks[suggestion.follower].host for suggestion in found}
-        evidence = _evidence(parent_name, hosts, found, same_host=False)
-        paths = sorted(f"/entities/{quote(suggestion.follower, safe='')}" for suggestion in found)
+    for cause, cause_sequences in as_parent.items():
+        parent_name, hosts = checks[cause].name, {checks[suggestion.follower].host for suggestion in cause_sequences}
+        evidence = _evidence(parent_name, hosts, cause_sequences, same_host=False)
+        paths = sorted(f"/entities/{quote(suggestion.follower, safe='')}" for suggestion in cause_sequences)
         yield Suggestion(
             id=suggestion_id("parent", parent_name, cause),
             kind="parent",
@@ -229,10 +229,10 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
             replay=replay_parent(parent_name, hosts, [x for host in (parent_name, *hosts) for x in by_host[host]]),
             requests=[SuggestedRequest("PATCH", path, {"parents": [parent_name]}) for path in paths],
         )
-    for cause, found in by_rule.items():
-        followers = sorted(suggestion.follower for suggestion in found)
+    for cause, cause_sequences in by_rule.items():
+        followers = sorted(suggestion.follower for suggestion in cause_sequences)
         evidence = _evidence(
-            checks[cause].name, (checks[follower].name for follower in followers), found, same_host=False
+            checks[cause].name, (checks[follower].name for follower in followers), cause_sequences, same_host=False
         )
         yield _rule_suggestion(
             "grouping",
@@ -240,5 +240,5 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
             summary=_describe_followers(evidence),
             evidence=evidence,
             fields={"by": "cause", "cause": {"entity_id": cause}, "pattern": {"entity_id": {"$in": followers}}},
-            alarms=[each for name in (cause, *followers) for each in by_entity[name]],
+            alarms=[opening for name in (cause, *followers) for opening in by_entity[name]],
         )

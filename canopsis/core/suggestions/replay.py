@@ -151,7 +151,7 @@ def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
     groupable: set[PastAlarm] = set()
     for key, alarms in by_key.items():
         for run in _group_overlapping(alarms):
-            if len(run) > 1 and any(key in nodes[each].offers or key in nodes[each].shares for each in run):
+            if len(run) > 1 and any(key in nodes[alarm_id].offers or key in nodes[alarm_id].shares for alarm_id in run):
                 groupable.update(run)
     return groupable
 
@@ -216,7 +216,7 @@ def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm,
 
 
 def _summarise(outcomes: Iterator[_Outcome]) -> Replay:
-    ordered = sorted(outcomes, key=lambda each: (not each[0].touched, -each[0].opened))
+    ordered = sorted(outcomes, key=lambda outcome: (not outcome[0].touched, -outcome[0].opened))
     silenced = [alarm for alarm, is_silenced in ordered if is_silenced]
     delayed = [alarm for alarm, is_silenced in ordered if not is_silenced]
     return Replay(

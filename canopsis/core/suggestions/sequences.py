@@ -70,14 +70,14 @@ def find_sequences(onsets: Iterable[Onset]) -> list[AlarmSequence]:
     """Return the pairs of alarm kinds in which one regularly begins soon after the other, the most frequent first."""
     by_kind: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     ordered = sorted(onsets)
-    for each in ordered:
-        by_kind[each.kind][each.place].append(each.at)
+    for opening in ordered:
+        by_kind[opening.kind][opening.place].append(opening.at)
     recurring = {
         kind for kind, times in by_kind.items() if _days(at for own in times.values() for at in own) >= MIN_DAYS
     }
 
     regular: dict[tuple[str, str], _Lags] = {}
-    for cause, follower in _candidates([each for each in ordered if each.kind in recurring]):
+    for cause, follower in _candidates([opening for opening in ordered if opening.kind in recurring]):
         lags = _lags(by_kind[cause], by_kind[follower])
         if _is_regular(lags, by_kind[cause], by_kind[follower]):
             regular[cause, follower] = lags
@@ -93,7 +93,7 @@ def find_sequences(onsets: Iterable[Onset]) -> list[AlarmSequence]:
             times = len({(place, round(at - lag, 3)) for (place, at), lag in lags.items()})
             out_of = sum(map(len, by_kind[cause].values()))
             sequences.append(AlarmSequence(cause, follower, times, out_of, median(lags.values())))
-    return sorted(sequences, key=lambda each: (-each.times, each.cause, each.follower))
+    return sorted(sequences, key=lambda sequence: (-sequence.times, sequence.cause, sequence.follower))
 
 
 def _days(times: Iterable[float]) -> int:
@@ -103,15 +103,15 @@ def _days(times: Iterable[float]) -> int:
 def _candidates(ordered: Sequence[Onset]) -> Iterator[tuple[str, str]]:
     """Yield the (earlier, later) pairs of alarm kinds that began in close succession often enough to be examined."""
     by_place: dict[str, list[Onset]] = defaultdict(list)
-    for each in ordered:
-        by_place[each.place].append(each)
+    for opening in ordered:
+        by_place[opening.place].append(opening)
     counts: Counter[tuple[str, str]] = Counter()
     for own in by_place.values():
-        times = [each.at for each in own]
-        for each in own:
-            first, last = bisect_left(times, each.at - MAX_LAG), bisect_right(times, each.at - MIN_LAG)
+        times = [opening.at for opening in own]
+        for opening in own:
+            first, last = bisect_left(times, opening.at - MAX_LAG), bisect_right(times, opening.at - MIN_LAG)
             earlier = {other.kind for other in own[first : min(last, first + _MAX_CAUSES)]}
-            counts.update((kind, each.kind) for kind in earlier if kind != each.kind)
+            counts.update((kind, opening.kind) for kind in earlier if kind != opening.kind)
     return (pair for pair, count in counts.items() if count >= MIN_DAYS)
 
 
@@ -130,4 +130,4 @@ def _is_regular(lags: _Lags, causes: _Times, followers: _Times) -> bool:
     if _days(at for _, at in lags) < MIN_DAYS or len(lags) <= len(_lags(followers, causes)):
         return False
     by_chance = (fmean(len(_lags(causes, followers, days * _DAY)) for days in shifts) for shifts in _SHIFTS)
-    return all(len(lags) >= MIN_LIFT * each for each in by_chance)
+    return all(len(lags) >= MIN_LIFT * expected for expected in by_chance)

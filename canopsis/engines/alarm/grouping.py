@@ -130,9 +130,9 @@ class AlarmGrouper:
         readable = ctx.ask(alarms.by_ids, alarm_ids, self._failed.attempt) if alarm_ids else []
         return set(alarm_ids) - {alarm.id for alarm in readable}
 
-    def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
+    def _update_graph(self, documents: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()
-        for alarm in found:
+        for alarm in documents:
             item = f"grouping of alarm {alarm['_id']}"
             node = self._failed.attempt(item, node_of, alarm, self._rules)
             stored = self._failed.attempt(item, _standing_of, alarm)

@@ -21,7 +21,7 @@ def events_for_new_tickets(now: float, ctx: Context, failed: FailedItems) -> Eff
     """
     if not (news := ctx.ask(tickets.pending_events, failed.attempt)):
         return Effects()
-    events = [_event(each, now) for each in news]
+    events = [_event(ticket, now) for ticket in news]
     return Effects(publish=to_the_chain(events), afterwards={tickets.COLLECTION: [tickets.published_update(news)]})
 
 

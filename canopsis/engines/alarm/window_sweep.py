@@ -86,7 +86,7 @@ class WindowSweep:
             for alarm in documents
             if not self._failed.attempt(f"maintenance of alarm {alarm['_id']}", _is_current, alarm, windows, now)
         )
-        return [internal_event(Wake, each, now) for each in stale]
+        return [internal_event(Wake, alarm_names, now) for alarm_names in stale]
 
     def _compare(self, windows: Windows, now: float, *, from_scratch: bool) -> None:
         periods = [(loaded.rule, period) for loaded, period in next_periods(windows, now, self._failed)]

@@ -47,10 +47,10 @@ class PendingEdit:
         if self._search_after is not None and len(self._to_load) < limit:
             if self._filter is None:
                 self._filter = ctx.ask(members.build_search_filter, self._new_patterns)
-            found, self._search_after = ctx.ask(
+            candidates, self._search_after = ctx.ask(
                 members.search_ids, self._filter, after=self._search_after, examine=SEARCH_FACTOR * limit
             )
-            self._to_load += found
+            self._to_load += candidates
         entity_ids, self._to_load = self._to_load[:limit], self._to_load[limit:]
         self.is_loaded = not self._to_load and self._search_after is None
         return ctx.ask(members.by_ids, entity_ids, attempt)

@@ -125,7 +125,7 @@ class Recorder:
         if not only_appends:
             stored = ctx.ask(history.stored_transitions, name, Period(start, inf))
             last = stored.pop(0) if stored and stored[0].start < start else None
-        outdated = {each.start: interval_key(each.status) for each in stored}
+        outdated = {interval.start: interval_key(interval.status) for interval in stored}
         for moment, health in intervals:
             if last is None or interval_key(last.status) != interval_key(health.status):
                 last = Transition(moment, health.status)
@@ -142,7 +142,9 @@ class Recorder:
         for name, stored in ctx.ask(history.transitions_within, self._records, Period(start, stop)).items():
             record, terms = self._records[name], self._nodes[name].definition.terms
             unwritten = {at: health and health.status for at, health in self._intervals.get(name, {}).items()}
-            statuses = {at: each for at, each in (dict(stored) | unwritten).items() if each and start <= at < stop}
+            statuses = {
+                at: status for at, status in (dict(stored) | unwritten).items() if status and start <= at < stop
+            }
             for moment, status in ({start: HEALTHY} | statuses).items():
                 if terms.category(status) != "down":
                     self._set_interval(name, moment, NOT_EVALUATED)

@@ -91,9 +91,13 @@ class MemberTracker:
     def load_more(self, now: float, ctx: Context) -> None:
         page = ctx.ask(members.page, self._loaded_until, ENTITIES_PER_RUN, self._failed.attempt)
         self._put_entities(page)
-        for each in page:
-            if each.recorded and each.entity_id in self._unrecorded and each.entity_id not in self._node_of_entity:
-                self._with_new_members |= set(each.recorded.ids) ^ set(self._unrecorded[each.entity_id].ids)
+        for document in page:
+            if (
+                document.recorded
+                and document.entity_id in self._unrecorded
+                and document.entity_id not in self._node_of_entity
+            ):
+                self._with_new_members |= set(document.recorded.ids) ^ set(self._unrecorded[document.entity_id].ids)
         if len(page) == ENTITIES_PER_RUN:
             self._loaded_until = page[-1].entity_id
         else:
@@ -121,7 +125,7 @@ class MemberTracker:
         now = ctx.now
         is_reload_due = now >= self._reloads[0]
         if is_reload_due:
-            self._reloads = [each for each in self._reloads if each > now] or [now + RELOAD_INTERVAL]
+            self._reloads = [reload_at for reload_at in self._reloads if reload_at > now] or [now + RELOAD_INTERVAL]
         entity_ids, done = ctx.ask(self._read_changed_entities)
         if _ANY_ENTITY in entity_ids:
             self.is_loaded, self._loaded_until = False, ""

@@ -34,7 +34,7 @@ class Downtimes:
         if not self._ids:
             return
         usable = {name: document for name, document in self._stored.items() if "unusable" not in document}
-        before = {name: parse(MaintenanceWindow, rules.without_metadata(each)) for name, each in usable.items()}
+        before = {name: parse(MaintenanceWindow, rules.without_metadata(document)) for name, document in usable.items()}
         after, authors = dict(before), {}
         for event in effects.forward:
             if type(event) is Downtime:

@@ -75,8 +75,8 @@ class KnownEntities:
             self.set(name, self.own.get(name, UNKNOWN))
             self.watched.pop(name, None)
             # Usually only the host is watched. Its services then share one tuple, which every event reads.
-            if found := self._own_watch.get(name, ()) + self._own_watch.get(host_of(name) or "", ()):
-                self.watched[name] = found
+            if watches := self._own_watch.get(name, ()) + self._own_watch.get(host_of(name) or "", ()):
+                self.watched[name] = watches
 
     def _cache_document(self, name: str, document: Document | None) -> None:
         own = entities.own_facts(document)

@@ -92,8 +92,8 @@ class SilenceMonitor:
         self._rules = build_rule_set(silence_rule.KIND, changed.of_kind[_RULES], {}, self._rules)
         for document in changed.of_kind[_HEARTBEATS]:
             with suppress(InvalidRule):  # The rule list and the status report it as invalid.
-                each = parse(Heartbeat, document)
-                self._heartbeats[each.entity_id] = each
+                heartbeat = parse(Heartbeat, document)
+                self._heartbeats[heartbeat.entity_id] = heartbeat
 
     def fingerprint(self, now: float) -> str:
         """Return a string that changes whenever the active silence rules (which detect missing events) do.

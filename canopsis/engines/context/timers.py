@@ -104,20 +104,20 @@ class EntityTimers:
         Services inherit metadata from their host, so they need an update too. The number is capped, so that the workers
         keep up with the resulting events.
         """
-        found = ctx.ask(entity_timers.find_due, now, self._limit)
-        hosts = {entity["_id"]: names_in(entity["_id"])[1] for entity in found if _is_changed_host(entity)}
+        due_entities = ctx.ask(entity_timers.find_due, now, self._limit)
+        hosts = {entity["_id"]: names_in(entity["_id"])[1] for entity in due_entities if _is_changed_host(entity)}
         services_by_host: dict[str, list[Document]] = {}
         for entity in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
             if names := self._find_names(entity):
                 services_by_host.setdefault(names["component"], []).append(entity)
         due: list[Document] = []
         heirs: list[Document] = []
-        for each in found:
+        for due_entity in due_entities:
             if len(due) + len(heirs) >= MAX_ENTITIES_PER_BEAT:
                 break
-            due.append(each)
-            heirs += services_by_host.get(hosts.get(each["_id"], ""), ())
-        was_cut_short = len(due) < len(found)
+            due.append(due_entity)
+            heirs += services_by_host.get(hosts.get(due_entity["_id"], ""), ())
+        was_cut_short = len(due) < len(due_entities)
         self._limit = min(MAX_ENTITIES_PER_BEAT, 2 * (len(due) if was_cut_short else self._limit))
         return due, heirs
 
@@ -140,9 +140,9 @@ class EntityTimers:
         stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
         check = partial(self._monitor.check_entity, stored=stored, now=now, awake_since=progress.since, ctx=ctx)
         changes = [(entity, self._failed.attempt(f"entity {entity['_id']}", check, entity)) for entity in existing]
-        operations = entity_timers.updates_if_unchanged((each, fields) for each, fields in changes if fields)
+        operations = entity_timers.updates_if_unchanged((entity, fields) for entity, fields in changes if fields)
         operations += [entity_timers.removal_write(document) for document in documents if document.get("deleted")]
-        return operations, {each["_id"] for each, fields in changes if fields is None}
+        return operations, {entity["_id"] for entity, fields in changes if fields is None}
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
         """Return the writes that create an entity for each heartbeat, and schedule a check for overdue pings.

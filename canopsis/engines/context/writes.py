@@ -83,5 +83,5 @@ def _upsert(facts: list[EntityFacts], stored: Document | None, now: float) -> Up
     change: Document = {"$setOnInsert": own, "$set": woken, "$inc": {"rev": 1}}
     if stored is not None and stored.get("deleted"):
         return Upsert(first.id, change | {"$set": reported | CHANGED, "$unset": dict.fromkeys(_RESET_ON_RESTORE, "")})
-    change["$addToSet"] = {name: {"$each": each} for name, each in reported.items()}
+    change["$addToSet"] = {name: {"$each": new_values} for name, new_values in reported.items()}
     return Upsert(first.id, change, own | reported | woken | {"rev": 1} if stored is None else None)

@@ -32,7 +32,7 @@ def report_history(ctx: Context, failed: FailedItems) -> Effects:
     if not unreported:
         return Effects()
     open_alarms = ctx.ask(alarms.open_with_fields, {run.alarm_id for run in unreported}, NAMES)
-    names = {each["_id"]: each for each in open_alarms}
+    names = {alarm["_id"]: alarm for alarm in open_alarms}
     comments = []
     for run in unreported:
         for note in run.unreported if run.alarm_id in names else ():

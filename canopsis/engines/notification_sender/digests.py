@@ -40,16 +40,16 @@ class Digests:
         A digest is skipped while an earlier unsent one covers any of its alarms, so that messages stay in order.
         """
         earlier: set[str] = set()
-        for each in self._waiting():
-            if each.wake_at <= due and earlier.isdisjoint(each.alarms):
+        for waiting in self._waiting():
+            if waiting.wake_at <= due and earlier.isdisjoint(waiting.alarms):
                 self._unsent = None
-                digest = self._ctx.ask(notifications.claim_one, each.id, until)
+                digest = self._ctx.ask(notifications.claim_one, waiting.id, until)
                 if digest is None or not self._ctx.ask(digests.record_withdrawals, digest):
                     return digest
                 if digest.folded:
                     return replace(digest, subject=digest_subject(digest.folded))
                 continue
-            earlier |= each.alarms
+            earlier |= waiting.alarms
         return None
 
     def fold(self, allowance: int, now: float, *, without: set[str]) -> bool:

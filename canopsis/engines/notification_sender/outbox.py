@@ -83,6 +83,6 @@ def _start_turns(ctx: Context, resolving: ResolvingAlarms, requests: Sequence[Tu
 
 
 def _record_progress(ctx: Context, batch: Sequence[TurnProgress]) -> list[bool]:
-    recorded = ctx.ask(notifications.mark_sent, [each.delivery for each in batch if each.delivery])
-    ctx.ask(lanes.release, [each.release for each in batch if each.release])
-    return [each.delivery is None or each.delivery.claimed.id in recorded for each in batch]
+    recorded = ctx.ask(notifications.mark_sent, [progress.delivery for progress in batch if progress.delivery])
+    ctx.ask(lanes.release, [progress.release for progress in batch if progress.release])
+    return [progress.delivery is None or progress.delivery.claimed.id in recorded for progress in batch]

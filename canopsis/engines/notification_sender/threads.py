@@ -52,7 +52,7 @@ class DeliveryPool:
     def is_sending_mail(self) -> bool:
         """Return whether a mail is being delivered. Retries do not count, because they can go on for a day."""
         with self._lock:
-            return any(each.is_mail and not each.is_failing for each in self._running.values())
+            return any(task_class.is_mail and not task_class.is_failing for task_class in self._running.values())
 
     def offer(self, due: Sequence[Lane], snapshot: SenderSnapshot) -> None:
         """Schedule delivery for the receiver queues in ``due``, unless already scheduled, running or backing off."""
@@ -81,8 +81,10 @@ class DeliveryPool:
         """
         while len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
             threads_by_class = Counter(self._running.values())
-            mail_threads = sum(count for each, count in threads_by_class.items() if each.is_mail)
-            candidates = [each for each in self._queued if mail_threads < self._mail_size or not each.is_mail]
+            mail_threads = sum(count for task_class, count in threads_by_class.items() if task_class.is_mail)
+            candidates = [
+                task_class for task_class in self._queued if mail_threads < self._mail_size or not task_class.is_mail
+            ]
             if not candidates:
                 return
             lane_class = min(candidates, key=threads_by_class.__getitem__)

@@ -36,7 +36,7 @@ def finish_deletion(applied: AppliedRetention, ctx: Context) -> Effects | None:
     if not pending:
         return None
     return Effects(
-        write={alarms.COLLECTION: [Delete(alarm_id) for each in pending.values() for alarm_id in each]},
+        write={alarms.COLLECTION: [Delete(alarm_id) for alarm_ids in pending.values() for alarm_id in alarm_ids]},
         afterwards={periods.COLLECTION: [periods.finish_deletion(day) for day in pending]},
     )
 
@@ -70,13 +70,15 @@ class RetentionSweep:
         return Effects(write={alarm_steps.COLLECTION: erasures} if erasures else {})
 
     def _archive_alarms(self, before: float, settings: ReportSettings, ctx: Context) -> Effects:
-        found, self._last_alarm = ctx.ask(retention.find_expired, before, after=self._last_alarm, limit=ALARMS_PER_STEP)
+        candidates, self._last_alarm = ctx.ask(
+            retention.find_expired, before, after=self._last_alarm, limit=ALARMS_PER_STEP
+        )
         if self._last_alarm is None:
             self._last_steps = ""
         # Archived figures are permanent, so ``demo --remove`` could not take those of the demo back.
         installed_demo = ctx.ask(demo.read_record)
         of_demo = set(installed_demo.entity_ids if installed_demo else ())
-        expired = [each for each in found if each["entity_id"] not in of_demo]
+        expired = [alarm for alarm in candidates if alarm["entity_id"] not in of_demo]
         if not expired:
             return Effects()
 

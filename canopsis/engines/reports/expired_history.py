@@ -54,7 +54,7 @@ class HistorySweep:
             return Effects()
         return Effects(
             write={retention.COLLECTION: [retention.record_deletion(retention.METRIC_NAMES, before)]},
-            afterwards={metrics.NAMES: [Delete(each) for each in unused]},
+            afterwards={metrics.NAMES: [Delete(name_id) for name_id in unused]},
         )
 
     def _delete_report_days(self, before: float, ctx: Context) -> Effects | None:
@@ -69,8 +69,10 @@ class HistorySweep:
             return None
         name = self._services_left[-1]
         item = f"expired history of business service {name}"
-        if found := self._failed.attempt(item, ctx.ask, sla_retention.next_deletions, name, before, DOCUMENTS_PER_STEP):
-            write, afterwards = found
+        if deletions := self._failed.attempt(
+            item, ctx.ask, sla_retention.next_deletions, name, before, DOCUMENTS_PER_STEP
+        ):
+            write, afterwards = deletions
             return Effects(write=write, afterwards=afterwards)
         self._services_left.pop()
         return Effects()

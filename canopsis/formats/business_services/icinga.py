@@ -65,36 +65,36 @@ class _Node:
     members: dict[str, _Member] = field(default_factory=dict)
 
 
-def read(files: Sequence[tuple[str, str]], found: Conversion) -> None:
-    """Convert Icinga Business Process files, given as (name, text), and add their business services to ``found``."""
+def read(files: Sequence[tuple[str, str]], conversion: Conversion) -> None:
+    """Convert Icinga Business Process files, given as (name, text), and add their services to ``conversion``."""
     nodes: dict[_NodeName, _Node] = {}
     for file_name, text in files:
-        _read_file(file_name, text, nodes, found)
+        _read_file(file_name, text, nodes, conversion)
     ids = _assign_ids(nodes)
     for name, node in nodes.items():
         members = []
         for text, member in node.members.items():
             if member.is_local and member.target not in nodes:
                 allowed = "a node that the file defines, HOST;SERVICE, HOST;Hoststatus or @FILE:NODE"
-                found.skip(node.where, str(InputError.not_found(f"member of {name.node}", text, allowed)))
+                conversion.skip(node.where, str(InputError.not_found(f"member of {name.node}", text, allowed)))
             else:
                 members.append(_member_fields(member, ids, is_inverted=node.operator == "!"))
-        rule = _rule(ids[name], node, len(members), found)
-        found.add(ids[name], node.fields | rule | {"members": members})
+        rule = _rule(ids[name], node, len(members), conversion)
+        conversion.add(ids[name], node.fields | rule | {"members": members})
 
 
-def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], found: Conversion) -> None:
+def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], conversion: Conversion) -> None:
     process = PurePosixPath(file_name.replace("\\", "/")).stem
     own: dict[str, _Node] = {}
     statements: list[tuple[str, str, str]] = []
     for number, line in enumerate(map(str.strip, text.splitlines()), 1):
         where = f"{file_name}, line {number}"
         if header := _HEADER.fullmatch(line):
-            _note_header(file_name, header[1], header[2], found)
+            _note_header(file_name, header[1], header[2], conversion)
         elif statement := _STATEMENT.fullmatch(line):
             statements.append((where, statement[1], statement[2]))
         elif line and not line.startswith("#"):
-            with found.skipping(where):
+            with conversion.skipping(where):
                 name, equals, value = map(str.strip, line.partition("="))
                 name = _unescape(name)
                 if not equals or not name:
@@ -103,8 +103,8 @@ def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], found: 
                     raise InputError.duplicate("node", name, "a node that the file does not define already")
                 nodes[_NodeName(process, name)] = own[name] = _node(process, name, value, where=where)
     for where, keyword, value in statements:
-        with found.skipping(where):
-            _apply_statement(own, keyword, value, where=where, found=found)
+        with conversion.skipping(where):
+            _apply_statement(own, keyword, value, where=where, conversion=conversion)
 
 
 def _assign_ids(names: Collection[_NodeName]) -> dict[_NodeName, str]:
@@ -126,25 +126,27 @@ def _member_fields(member: _Member, ids: dict[_NodeName, str], *, is_inverted: b
     return fields | {"states": states} if states else fields
 
 
-def _rule(service_id: str, node: _Node, count: int, found: Conversion) -> dict[str, Any]:
+def _rule(service_id: str, node: _Node, count: int, conversion: Conversion) -> dict[str, Any]:
     """Return the fields that say how many of a node's ``count`` members must be OK."""
     if node.at_least is None:
         if node.operator == "%":
-            found.note(service_id, "An unknown member now makes it a warning, as a critical one does.")
+            conversion.note(service_id, "An unknown member now makes it a warning, as a critical one does.")
         return _RULES[node.operator]
     needs = max(1, min(node.at_least, count))
     if needs != node.at_least:
-        found.note(service_id, f"It needed {node.at_least} of {count} members. It now needs {needs}.")
+        conversion.note(service_id, f"It needed {node.at_least} of {count} members. It now needs {needs}.")
     if count > needs:
-        found.note(service_id, "With too few OK members, it is as bad as the last one needed, not as the worst.")
+        conversion.note(service_id, "With too few OK members, it is as bad as the last one needed, not as the worst.")
     return {"needs": needs}
 
 
-def _note_header(file_name: str, key: str, value: str, found: Conversion) -> None:
+def _note_header(file_name: str, key: str, value: str, conversion: Conversion) -> None:
     if key.lower() == "statetype" and value.lower() == "soft":
-        found.note(file_name, "It used soft states. Canopsis uses hard states, unless the option soft_states is on.")
+        conversion.note(
+            file_name, "It used soft states. Canopsis uses hard states, unless the option soft_states is on."
+        )
     if key.lower() in ("allowedusers", "allowedgroups", "allowedroles") and value:
-        found.note(file_name, f"{key} is not imported. Give a role the scope business-services/ID instead.")
+        conversion.note(file_name, f"{key} is not imported. Give a role the scope business-services/ID instead.")
 
 
 def _node(process: str, name: str, value: str, *, where: str) -> _Node:
@@ -184,7 +186,7 @@ def _member(process: str, text: str) -> _Member:
     )
 
 
-def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where: str, found: Conversion) -> None:
+def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where: str, conversion: Conversion) -> None:
     def node_named(name: str) -> _Node:
         if _unescape(name) not in nodes:
             raise InputError.not_found(keyword, name, "a node that the file defines")
@@ -200,17 +202,17 @@ def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where
         name, *overrides = (part.strip() for part in re.split(r"(?<!\\)!", value))
         members = node_named(name).members
         for override in overrides:
-            with found.skipping(where):
+            with conversion.skipping(where):
                 # Icinga escapes the operators in a member's name where it defines a node, but not here.
                 member, _, pairs = map(_unescape, override.rpartition("|"))
                 if member not in members:
                     raise InputError(keyword, override, f"MEMBER|FROM-TO for a member of {name}")
-                members[member].states = _states(member, pairs, where, found)
+                members[member].states = _states(member, pairs, where, conversion)
     else:
-        found.note(where, f"This {keyword} is not imported.")
+        conversion.note(where, f"This {keyword} is not imported.")
 
 
-def _states(member: str, pairs: str, where: str, found: Conversion) -> dict[str, str]:
+def _states(member: str, pairs: str, where: str, conversion: Conversion) -> dict[str, str]:
     names = _HOST_STATES if member.endswith(";Hoststatus") else STATES
     states = {}
     for pair in pairs.split(","):
@@ -221,7 +223,7 @@ def _states(member: str, pairs: str, where: str, found: Conversion) -> dict[str,
         if max(before, after) < len(names):
             states[names[before]] = names[after]
         else:
-            found.note(where, f"The override {pair} is not imported: there is no state pending.")
+            conversion.note(where, f"The override {pair} is not imported: there is no state pending.")
     return states
 
 

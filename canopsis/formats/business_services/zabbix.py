@@ -126,24 +126,26 @@ _EXPECTED = {
 }
 
 
-def read(file_name: str, text: str, found: Conversion) -> None:
-    """Convert a JSON export of Zabbix services to business services, and add them to ``found``. Raises InputError."""
+def read(file_name: str, text: str, conversion: Conversion) -> None:
+    """Convert a JSON export of Zabbix services, and add them to ``conversion``. Raises InputError."""
     export = _decode(text)
-    services = _valid_items(export.services, _Service, file_name, found)
-    slas = _valid_items(export.slas, _Sla, file_name, found)
+    services = _valid_items(export.services, _Service, file_name, conversion)
+    slas = _valid_items(export.slas, _Sla, file_name, conversion)
     by_id = {service.serviceid: service for service in services}
     uses = Counter(id_from(service.name) for service in services)
     ids = {key: id_from(x.name if uses[id_from(x.name)] == 1 else f"{x.name} {key}") for key, x in by_id.items()}
     if any(service.problem_tags for service in services):
-        found.note(file_name, "Six severities become two: High and Disaster are critical, the others a warning.")
-        found.note(file_name, f"Problem tags are matched in {TAGS_FIELD}, which each new problem fills in.")
+        conversion.note(file_name, "Six severities become two: High and Disaster are critical, the others a warning.")
+        conversion.note(file_name, f"Problem tags are matched in {TAGS_FIELD}, which each new problem fills in.")
     for key, service in by_id.items():
         children = [by_id[child.serviceid] for child in service.children if child.serviceid in by_id]
         if len(children) < len(service.children):
-            found.note(ids[key], "Some of its children are invalid or not in the file, and are left out.")
-        fields = _parent(service, children, ids, found) if service.children else _leaf(service)
-        sla = _sla(ids[key], service, slas, found)
-        found.add(ids[key], {"name": service.name, "description": service.description[:1000]} | fields | {"sla": sla})
+            conversion.note(ids[key], "Some of its children are invalid or not in the file, and are left out.")
+        fields = _parent(service, children, ids, conversion) if service.children else _leaf(service)
+        sla = _sla(ids[key], service, slas, conversion)
+        conversion.add(
+            ids[key], {"name": service.name, "description": service.description[:1000]} | fields | {"sla": sla}
+        )
 
 
 def _decode(text: str) -> _Export:
@@ -155,7 +157,7 @@ def _decode(text: str) -> _Export:
         raise InputError.malformed("file", str(error), _EXPECTED[_Service]) from None
 
 
-def _valid_items(documents: Sequence[Any], struct: type[_Item], file_name: str, found: Conversion) -> list[_Item]:
+def _valid_items(documents: Sequence[Any], struct: type[_Item], file_name: str, conversion: Conversion) -> list[_Item]:
     items = []
     for number, document in enumerate(documents, 1):
         try:
@@ -163,7 +165,7 @@ def _valid_items(documents: Sequence[Any], struct: type[_Item], file_name: str, 
             items.append(msgspec.convert(document, struct, strict=False))
         except msgspec.ValidationError as error:
             name = shorten(document.get("name", number)) if isinstance(document, dict) else number
-            found.skip(f"{file_name}, item {name}", f"{error}; expected {_EXPECTED[struct]}")
+            conversion.skip(f"{file_name}, item {name}", f"{error}; expected {_EXPECTED[struct]}")
     return items
 
 
@@ -179,14 +181,18 @@ def _tag_expression(tag: _Tag) -> str:
     return f"(^|, ){name}:[^,]*{value}" if tag.operator == _CONTAINS else f"(^|, ){name}:{value}(,|$)"
 
 
-def _parent(service: _Service, children: Sequence[_Service], ids: dict[int, str], found: Conversion) -> dict[str, Any]:
+def _parent(
+    service: _Service, children: Sequence[_Service], ids: dict[int, str], conversion: Conversion
+) -> dict[str, Any]:
     own_id, rules = ids[service.serviceid], service.status_rules
     if rules and service.algorithm == _WORST_CHILD:
-        found.note(own_id, "Its additional rules could only raise the severity of its worst child, and are left out.")
+        conversion.note(
+            own_id, "Its additional rules could only raise the severity of its worst child, and are left out."
+        )
         rules = []
     is_weighted = bool(rules) and all(rule.is_weighted for rule in rules)
     if any(rule.is_weighted != is_weighted for rule in rules):
-        found.note(own_id, "It has rules by count and by weight. Those by weight are left out.")
+        conversion.note(own_id, "It has rules by count and by weight. Those by weight are left out.")
         rules = [rule for rule in rules if not rule.is_weighted]
 
     members = []
@@ -194,16 +200,20 @@ def _parent(service: _Service, children: Sequence[_Service], ids: dict[int, str]
         if child.propagation_rule != _IGNORE and (child.weight or not is_weighted):
             member: dict[str, Any] = {"business_service": ids[child.serviceid]}
             member |= {"weight": child.weight} if is_weighted else {}
-            if states := _propagated_states(own_id, child, found):
+            if states := _propagated_states(own_id, child, conversion):
                 member["states"] = states
             members.append(member)
     if rules and members:
-        found.note(own_id, "Its additional rules now count every problem, whatever its severity. Check the result.")
+        conversion.note(
+            own_id, "Its additional rules now count every problem, whatever its severity. Check the result."
+        )
         return {"members": members} | _thresholds(service, rules, sum(member.get("weight", 1) for member in members))
     if service.algorithm == _ALWAYS_OK:
         return {"members": [member | {"states": dict.fromkeys(_PROBLEMS, "ok")} for member in members]}
     if service.algorithm == _ALL_HAVE_PROBLEMS:
-        found.note(own_id, "When all children have problems, it is now as bad as the best of them, not as the worst.")
+        conversion.note(
+            own_id, "When all children have problems, it is now as bad as the best of them, not as the worst."
+        )
         return {"members": members, "needs": "any"}
     return {"members": members}
 
@@ -217,7 +227,7 @@ def _thresholds(service: _Service, rules: Sequence[_StatusRule], total: int) -> 
     return {"needs": max(critical), "warn_below": warning if warning > max(critical) else None}
 
 
-def _propagated_states(parent_id: str, child: _Service, found: Conversion) -> dict[str, str]:
+def _propagated_states(parent_id: str, child: _Service, conversion: Conversion) -> dict[str, str]:
     if child.propagation_rule == _FIXED:
         severity = child.propagation_value
         return dict.fromkeys(_PROBLEMS, "ok" if severity < 0 else "critical" if severity >= _HIGH else "warning")
@@ -225,11 +235,11 @@ def _propagated_states(parent_id: str, child: _Service, found: Conversion) -> di
         return {}
     before, after = ("warning", "critical") if child.propagation_rule == _INCREASE else ("critical", "warning")
     shift = f"The severity of {child.name} was shifted by {child.propagation_value}"
-    found.note(parent_id, f"{shift}. Now {before} counts as {after}.")
+    conversion.note(parent_id, f"{shift}. Now {before} counts as {after}.")
     return {before: after}
 
 
-def _sla(service_id: str, service: _Service, slas: Sequence[_Sla], found: Conversion) -> dict[str, Any]:
+def _sla(service_id: str, service: _Service, slas: Sequence[_Sla], conversion: Conversion) -> dict[str, Any]:
     own = [
         x for x in slas if x.status and any(wanted.selects(tag) for wanted in x.service_tags for tag in service.tags)
     ]
@@ -237,18 +247,22 @@ def _sla(service_id: str, service: _Service, slas: Sequence[_Sla], found: Conver
         return {}
     sla = max(own, key=lambda sla: sla.slo)
     if len(own) > 1:
-        found.note(service_id, f"It has {len(own)} SLAs. Only the strictest is imported: {sla.name}.")
+        conversion.note(service_id, f"It has {len(own)} SLAs. Only the strictest is imported: {sla.name}.")
     if sla.period != _MONTHLY:
-        found.note(
+        conversion.note(
             service_id, f"{sla.name} is not monthly. Reports offer any period, but the budget alarm uses months."
         )
     if sla.excluded_downtimes:
-        found.note(service_id, f"The excluded downtimes of {sla.name} are left out. Plan maintenance windows for them.")
+        conversion.note(
+            service_id, f"The excluded downtimes of {sla.name} are left out. Plan maintenance windows for them."
+        )
     try:
         timezone = zone_of(sla.timezone).key
     except InputError:
         timezone = "UTC"
-        found.note(service_id, f"The time zone of {sla.name} is {sla.timezone}. UTC is used instead: set sla.timezone.")
+        conversion.note(
+            service_id, f"The time zone of {sla.name} is {sla.timezone}. UTC is used instead: set sla.timezone."
+        )
     hours = [text for period in sla.schedule for text in _hours(period)]
     # Zabbix counts every problem as down.
     terms = {"target": sla.slo, "timezone": timezone, "hours": hours, "down": "warning"}

@@ -138,9 +138,9 @@ def _skip_reason(values: Mapping[str, str]) -> str:
     """Return why a Nagios host dependency cannot be imported as a parent, or "" if it can."""
 
     def listed(*names: str) -> list[str]:
-        return [each for name in names for each in names_in(values.get(name, ""))]
+        return [listed_name for name in names for listed_name in names_in(values.get(name, ""))]
 
-    is_pattern = any("*" in each or each[0] == "!" for each in listed("host_name", "dependent_host_name"))
+    is_pattern = any("*" in host or host[0] == "!" for host in listed("host_name", "dependent_host_name"))
     if is_pattern or listed("hostgroup_name", "dependent_hostgroup_name"):
         return f"it names host groups or patterns; {_USE_OBJECTS_CACHE}"
     directives = ("notification_failure_options", "execution_failure_options")

@@ -110,16 +110,19 @@ def names_in(value: str) -> list[str]:
 class Templates:
     """Resolves Nagios template inheritance. ``missing`` maps each unknown template to the first line using it."""
 
-    def __init__(self, found: Iterable[Definition]) -> None:
+    def __init__(self, definitions: Iterable[Definition]) -> None:
         self._named: dict[tuple[str, str], Definition] = {}
         self._resolved: dict[tuple[str, str], dict[str, str]] = {}
         self._inherited = 0
         self.missing: dict[str, int] = {}
-        for each in found:
-            name = each.values.get("name")
-            if name and (first := self._named.setdefault((each.kind, name), each)).values != each.values:
+        for definition in definitions:
+            name = definition.values.get("name")
+            if (
+                name
+                and (first := self._named.setdefault((definition.kind, name), definition)).values != definition.values
+            ):
                 allowed = f"each template once; see line {first.line}"
-                raise InputError.duplicate(f"line {each.line}, name", name, allowed)
+                raise InputError.duplicate(f"line {definition.line}, name", name, allowed)
 
     def values(self, definition: Definition, depth: int = 0) -> dict[str, str]:
         """Return a definition's values, including inherited ones. Earlier templates win. Raises InputError."""

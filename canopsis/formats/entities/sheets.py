@@ -100,7 +100,7 @@ def write(pages: Iterable[Sequence[Mapping[str, Any]]], infos: Sequence[str], se
     # Without the byte order mark, Excel reads the file in a Windows code page.
     yield "\ufeff".encode() + _encode_rows([[*fields, *map(_info_column_name, infos), "entity_id"]], separator)
     for page in pages:
-        yield _encode_rows((_row_cells(each, fields, infos) for each in page), separator)
+        yield _encode_rows((_row_cells(entity, fields, infos) for entity in page), separator)
 
 
 def _info_column_name(info: str) -> str:

@@ -27,9 +27,11 @@ def read(data: Document, now: datetime) -> Account:
         with account.reading("user", user):
             account.users.append(_read_user(user))
         # The endpoint /teams is not available in every plan, so the teams are taken from their members.
-        for each in user.get("teams") or []:
-            with account.reading("team", each):
-                team = teams.setdefault(each["id"], SourceTeam(id=each["id"], name=each["summary"], users=[]))
+        for membership in user.get("teams") or []:
+            with account.reading("team", membership):
+                team = teams.setdefault(
+                    membership["id"], SourceTeam(id=membership["id"], name=membership["summary"], users=[])
+                )
                 team.users.append(user["id"])
     account.teams = list(teams.values())
     for schedule in data["schedules"]:

@@ -179,9 +179,9 @@ def _first_difference(
         for shift in between(rota, since.timestamp(), until.timestamp()):
             ours[shift.start].update(shift.contacts[:1])
             ours[shift.stop].subtract(shift.contacts[:1])
-    for each in expected:
-        theirs[each.start.timestamp()][contacts[each.user]] += 1
-        theirs[each.stop.timestamp()][contacts[each.user]] -= 1
+    for expected_shift in expected:
+        theirs[expected_shift.start.timestamp()][contacts[expected_shift.user]] += 1
+        theirs[expected_shift.stop.timestamp()][contacts[expected_shift.user]] -= 1
 
     on_call_here: Counter[str] = Counter()
     on_call_there: Counter[str] = Counter()

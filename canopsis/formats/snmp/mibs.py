@@ -96,7 +96,7 @@ class _UnresolvedError(Exception):
 def convert_mibs(files: Mapping[str, str]) -> Conversion:
     """Convert MIBs (``{file name: text}``) to a lookup table from OID to name. An empty table is omitted."""
     problems: list[str] = []
-    definitions = [each for file, text in files.items() for each in _scan(file, text, problems)]
+    definitions = [definition for file, text in files.items() for definition in _scan(file, text, problems)]
     by_name: _DefinitionIndex = defaultdict(dict)
     for definition in definitions:
         by_name[definition.name].setdefault(definition.module.name, definition)
@@ -117,7 +117,9 @@ def convert_mibs(files: Mapping[str, str]) -> Conversion:
             problems.append(
                 f"{definition.module.file}: {definition.name} is left out, because {oid} is already {names[oid].name}"
             )
-    problems += [f"{why} (names left out: {len(found)}, such as {found[0]})" for why, found in unresolved.items()]
+    problems += [
+        f"{why} (names left out: {len(left_out)}, such as {left_out[0]})" for why, left_out in unresolved.items()
+    ]
 
     # A variable gets the name of its longest known prefix, so a table or a row would misname its unknown columns.
     leaves = {oid: definition for oid, definition in names.items() if oid not in branches}

@@ -29,7 +29,7 @@ _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u20
 _TEMPLATE_SYNTAX = re.compile(r"\{|^[$@]")
 """The characters that start template code, or a JSONPath."""
 
-_TEMPLATES = {name: f"{{{{ {each} }}}}" for name, each in ADDRESS_FIELDS.items()} | {
+_TEMPLATES = {name: f"{{{{ {field} }}}}" for name, field in ADDRESS_FIELDS.items()} | {
     "*": "{{ values|join(' ') }}",
     "+*": "{% for each in varbinds %}{{ each.oid }}:{{ each.value }} {% endfor %}",
     "#": "{{ values|length }}",
@@ -265,7 +265,7 @@ def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
     Raises InputError.
     """
     operator_of_mode = {"MATCH": {"or": "$or", "and": "$and"}, "NODES": {"pos": "$or", "neg": "$nor"}}
-    found: list[Condition] = []
+    combined: list[Condition] = []
     for keyword, operators in operator_of_mode.items():
         operator, conditions = "$or", []
         for line in event.take(keyword):
@@ -281,8 +281,8 @@ def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
                 conditions += [read_network("host", word, InputError("NODES", word, allowed)) for word in line.split()]
         if conditions:
             pattern.setdefault("$and", []).append({operator: [{x.field: x.operators} for x in conditions]})
-        found += conditions
-    return found
+        combined += conditions
+    return combined
 
 
 def _find_example(mapper: Mapping[str, Any], trap: Mapping[str, Any], conditions: list[Condition]) -> dict[str, Any]:

@@ -38,15 +38,15 @@ def read_match(text: str) -> Condition:
         raise InputError("MATCH", text, _MATCH_FORMS)
     variable, test = match["variable"], match["test"]
     text_field, number_field = (ADDRESS_FIELDS.get(variable, f"{name}.{variable}") for name in ("texts", "numbers"))
-    if found := re.fullmatch(r"\((.*)\)\s*(i?)", test):
-        operators = {"$regex": found[1]} | ({"$options": "i"} if found[2] else {})
-        condition = Condition(text_field, operators, _examples_of_regex(found[1]))
-    elif found := re.fullmatch(f"{_NUMBER}(?:-{_NUMBER})?", test):
-        low, high = int(found[1]), int(found[2] or found[1])
-        condition = Condition(number_field, {"$gte": low, "$lte": high} if found[2] else {"$eq": low}, [low, high])
-    elif found := re.fullmatch(f"([<>]){_NUMBER}", test):
-        limit = int(found[2])
-        condition = Condition(number_field, {"$lt" if found[1] == "<" else "$gt": limit}, [limit - 1, limit + 1])
+    if parts := re.fullmatch(r"\((.*)\)\s*(i?)", test):
+        operators = {"$regex": parts[1]} | ({"$options": "i"} if parts[2] else {})
+        condition = Condition(text_field, operators, _examples_of_regex(parts[1]))
+    elif parts := re.fullmatch(f"{_NUMBER}(?:-{_NUMBER})?", test):
+        low, high = int(parts[1]), int(parts[2] or parts[1])
+        condition = Condition(number_field, {"$gte": low, "$lte": high} if parts[2] else {"$eq": low}, [low, high])
+    elif parts := re.fullmatch(f"([<>]){_NUMBER}", test):
+        limit = int(parts[2])
+        condition = Condition(number_field, {"$lt" if parts[1] == "<" else "$gt": limit}, [limit - 1, limit + 1])
     else:
         condition = read_network(text_field, test, InputError("MATCH", text, _MATCH_FORMS))
     return condition._replace(operators={"$not": condition.operators}) if match["negated"] else condition

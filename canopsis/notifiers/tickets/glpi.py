@@ -72,7 +72,7 @@ class _Glpi:
     def find(self, mark: str) -> FiledTicket | None:
         query = urlencode({"searchText[name]": mark, "range": "0-0", "get_hateoas": "false"})
         tickets = self.call("GET", f"Ticket?{query}").read(list[_Found], "GLPI")
-        return next((self.filed(str(each.id)) for each in tickets if mark in each.name), None)
+        return next((self.filed(str(ticket.id)) for ticket in tickets if mark in ticket.name), None)
 
     def create(self, message: Message) -> FiledTicket:
         defaults = {"type": _INCIDENT, "urgency": _URGENCIES[state_of(message)], "content": _html(message)}

@@ -77,21 +77,21 @@ class Icinga:
         wanted = {"!".join(filter(None, names_in(entity)[1:])) for entity in downtime.entities}
         present, outdated = set(), []
         attributes = ["__name", "host_name", "service_name", "end_time", "comment"]
-        for each in self._list("downtime", attributes):
-            if marker not in each["comment"]:
+        for existing in self._list("downtime", attributes):
+            if marker not in existing["comment"]:
                 continue
-            name = "!".join(filter(None, (each["host_name"], each["service_name"])))
-            if name in wanted and each["end_time"] == downtime.stop:
+            name = "!".join(filter(None, (existing["host_name"], existing["service_name"])))
+            if name in wanted and existing["end_time"] == downtime.stop:
                 present.add(name)
             else:
-                outdated.append(each["__name"])
+                outdated.append(existing["__name"])
 
         # The new downtimes come first, so that Icinga notifies nobody in between.
         times = {"start_time": downtime.start, "end_time": downtime.stop}
         details = {"author": downtime.author or "Canopsis", "comment": comment} | times
         missing = sorted(wanted - present)
-        added = self._act_on("schedule-downtime", "host", [each for each in missing if "!" not in each], details)
-        added += self._act_on("schedule-downtime", "service", [each for each in missing if "!" in each], details)
+        added = self._act_on("schedule-downtime", "host", [name for name in missing if "!" not in name], details)
+        added += self._act_on("schedule-downtime", "service", [name for name in missing if "!" in name], details)
         removed = self._act_on("remove-downtime", "downtime", outdated, {})
         return f"downtimes: {added} scheduled, {removed} removed"
 

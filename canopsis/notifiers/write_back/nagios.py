@@ -120,13 +120,13 @@ class Nagios:
         marker, deadline = tool.downtime_marker(downtime), time.monotonic() + _MAX_SECONDS
         wanted = self._known(downtime)
         present, outdated = set(), []
-        for each in self._status(marker, query="downtimelist", details="true")["downtimelist"].values():
-            names = each["host_name"], each.get("service_description", "")
-            if marker in each["comment"]:
-                if names in wanted and each["end_time"] // 1000 == downtime.stop:
+        for existing in self._status(marker, query="downtimelist", details="true")["downtimelist"].values():
+            names = existing["host_name"], existing.get("service_description", "")
+            if marker in existing["comment"]:
+                if names in wanted and existing["end_time"] // 1000 == downtime.stop:
                     present.add(names)
                 else:
-                    outdated.append(("unschedule", names, {"down_id": str(each["downtime_id"])}))
+                    outdated.append(("unschedule", names, {"down_id": str(existing["downtime_id"])}))
 
         details = {"com_author": downtime.author or "Canopsis", "com_data": tool.downtime_comment(downtime)}
         details |= {"start_time": self._date(downtime.start), "end_time": self._date(downtime.stop), "fixed": "1"}

@@ -55,7 +55,7 @@ class Zabbix:
         if not open_problems:
             name = problem.service or problem.host
             return f"nothing was written: Zabbix has no open problem named {name}; it has ended, or has another name"
-        matching = [each for each in open_problems if int(each["clock"]) <= problem.acknowledged_at]
+        matching = [event for event in open_problems if int(event["clock"]) <= problem.acknowledged_at]
         if not matching:
             return tool.PROBLEM_ENDED
         ids = [problem["eventid"] for problem in matching if problem["acknowledged"] == "0"]
@@ -67,7 +67,9 @@ class Zabbix:
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
         problems = self._problems(problem, selectAcknowledges="extend")
-        ids = [each["eventid"] for each in problems if each["acknowledged"] == "1" and _is_ours(each, problem.marker)]
+        ids = [
+            event["eventid"] for event in problems if event["acknowledged"] == "1" and _is_ours(event, problem.marker)
+        ]
         if not ids:
             return tool.NOTHING_TO_REMOVE
         # The gateway recognises our own removal by its marker.
@@ -113,7 +115,7 @@ class Zabbix:
                 again=False,
             )
         problems = self.call("problem.get", {"hostids": [hosts[0]["hostid"]], "output": "extend", **query})
-        return [each for each in problems if _belongs_to(each, problem)]
+        return [event for event in problems if _belongs_to(event, problem)]
 
     @cached_property
     def version(self) -> tuple[int, ...]:
@@ -143,18 +145,18 @@ class Zabbix:
         return response.confirmed(response.at("result") is not None, "Zabbix").at("result")
 
 
-def _belongs_to(found: dict[str, Any], problem: Problem) -> bool:
-    """Return whether the Zabbix problem ``found`` is the one behind the alarm that ``problem`` describes.
+def _belongs_to(event: dict[str, Any], problem: Problem) -> bool:
+    """Return whether the Zabbix problem ``event`` is the one behind the alarm that ``problem`` describes.
 
     The alarm's service name must be the Zabbix problem's name (if the alarm came from a Zabbix connector), or end in
     the trigger id (if it came from a webhook).
     """
-    name = " ".join(found["name"].split())
+    name = " ".join(event["name"].split())
     # The connector shortens a long name, but keeps all of it as the output.
     is_shortened = (
-        bool(problem.service) and name.startswith(problem.service) and found["name"] == problem.alert["output"]
+        bool(problem.service) and name.startswith(problem.service) and event["name"] == problem.alert["output"]
     )
-    return name == problem.service or is_shortened or problem.service.endswith(f"({found['objectid']})")
+    return name == problem.service or is_shortened or problem.service.endswith(f"({event['objectid']})")
 
 
 def _is_ours(problem: dict[str, Any], marker: str) -> bool:

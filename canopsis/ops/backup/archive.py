@@ -106,18 +106,18 @@ class Archive:
         return {member.name: data for member, data in self.members() if not member.kind}
 
     def _verify(self) -> Manifest:
-        found, trailer = [], {}
+        checked, trailer = [], {}
         for name, data in self._entries():
             if name in (_MANIFEST, _MANIFEST_HASH):
                 trailer[name] = data
             else:
-                found.append((name, _hash(data)))
+                checked.append((name, _hash(data)))
         if trailer.get(_MANIFEST_HASH) != f"{_hash(trailer.get(_MANIFEST, b''))}  {_MANIFEST}\n".encode():
             raise self._damaged("its manifest is missing or has changed")
         manifest = self._decode(trailer.get(_MANIFEST, b""))
         listed = [(member.name, member.sha256) for member in manifest.members]
-        if found != listed:
-            names = sorted(name for name, _ in set(found) ^ set(listed))
+        if checked != listed:
+            names = sorted(name for name, _ in set(checked) ^ set(listed))
             raise self._damaged(f"{names[0] if names else 'the order of its files'} is not as the manifest says")
         return manifest
 

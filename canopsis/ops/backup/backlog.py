@@ -35,7 +35,7 @@ def marker_obstacle(db: Store) -> str:
     if not running:
         return "no engine runs"
     # An engine that is still starting has not reported its pid or its capabilities yet.
-    if any("pid" in each and "marks" not in each for each in running):
+    if any("pid" in instance and "marks" not in instance for instance in running):
         return "the engines are of an older release, which cannot tell what still waits in their queues"
     return ""
 
@@ -43,12 +43,12 @@ def marker_obstacle(db: Store) -> str:
 def stages(chain: ChainSettings, registry: Registry) -> list[list[str]]:
     """Return the queue names of each engine, in the order that events pass through them."""
     queues = [queue.name for queue in chain.topology(registry).queues if queue.ordered]
-    found = []
+    pending_stages = []
     for engine in chain.ordered():
         if own := [name for name in queues if name.partition(".")[0] == queue_name(engine.name)]:
             # An engine that re-routes events sees them a second time, in another partition.
-            found += [own] * (2 if registry[engine.name].moves else 1)
-    return found
+            pending_stages += [own] * (2 if registry[engine.name].moves else 1)
+    return pending_stages
 
 
 def await_stored(db: Store, amqp: AmqpSettings, queues: Sequence[Sequence[str]], seconds: float) -> str:

@@ -57,8 +57,8 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> WrittenArchive:
         sync_folder(to.folder)
         names = (path.name for path in to.folder.iterdir())
         old = [to.folder / name for name in archives_to_delete(names, manifest.origin, to.keep, path.name)]
-        for each in old:
-            each.unlink(missing_ok=True)
+        for expired in old:
+            expired.unlink(missing_ok=True)
         return WrittenArchive(str(path), path.stat().st_size, manifest, list(map(str, old)))
     except OSError as error:
         raise SiteError(

@@ -43,9 +43,9 @@ def write(address: str, keep: int, access: ArchiveAccess, fill: Callable[[Writer
         name, size = folder.archive_name(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
         _upload_and_verify(place, name, file)
     old = folder.archives_to_delete(place.names(), manifest.origin, keep, name) if keep else []
-    for each in old:
-        place.delete(each)
-    return WrittenArchive(f"{place.url}/{name}", size, manifest, [f"{place.url}/{each}" for each in old])
+    for expired in old:
+        place.delete(expired)
+    return WrittenArchive(f"{place.url}/{name}", size, manifest, [f"{place.url}/{expired}" for expired in old])
 
 
 def opened(address: str, access: ArchiveAccess) -> AbstractContextManager[Archive]:

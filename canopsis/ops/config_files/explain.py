@@ -127,7 +127,7 @@ def _section_of_engines() -> Section:
 def effective_values(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]:
     """Return ``{section: {key: {"value": text, "from": "file" or "default"}}}`` for a file, with secrets masked."""
     shown: dict[str, dict[str, dict[str, str]]] = {}
-    for name, found in values.sections.items():
+    for name, section_values in values.sections.items():
         section = section_of(values.file, name)
         keys = keys_of(section, name) if section else {}
         shown[name] = {
@@ -135,7 +135,7 @@ def effective_values(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]
                 "value": MASK if keys[key].secret else keys[key].kind.show(value),
                 "from": "file" if (name, key) in values.given else "default",
             }
-            for key, value in found.items()
+            for key, value in section_values.items()
         }
     return shown
 

@@ -81,11 +81,11 @@ def process(prefix: Prefix, name: str, instance: int) -> ProcessSettings:
 
 def webserver(prefix: Prefix) -> WebSettings:
     """Return the web server's settings. Raises ConfigError."""
-    found = load(prefix, WEBSERVER)
-    problems = list(login_problems(found, prefix.shown(prefix.etc(WEBSERVER.name))))
+    loaded = load(prefix, WEBSERVER)
+    problems = list(login_problems(loaded, prefix.shown(prefix.etc(WEBSERVER.name))))
     if problems:
         raise ConfigError("\n".join(map(str, problems)))
-    values = found.sections
+    values = loaded.sections
     return WebSettings(
         **fields_of(WebSettings, values["server"] | values["auth"] | values["session"]),
         services=frozenset(name for name, on in values["webservices"].items() if on),

@@ -38,19 +38,19 @@ class History(msgspec.Struct):
     def with_(self, gauges: Sequence[Gauge], now: float) -> History:
         """Return a copy with the measurements added. If the clock went back, they count toward the newest hour."""
         passed = max(int(now // trend.HOUR - self.at // trend.HOUR), 0)
-        past = {(each.kind, each.name): each.hours for each in self.series}
+        past = {(earlier.kind, earlier.name): earlier.hours for earlier in self.series}
         series = [
             Series(g.kind, g.name, trend.add_measurement(past.pop((g.kind, g.name), []), passed, g.room))
             for g in gauges
         ]
         # Keep the history of resources that cannot be measured now, such as queues while the API is down.
         missed = [Series(*key, trend.shift_history(hours, passed)) for key, hours in past.items()]
-        series += [each for each in missed if any(room is not None for room in each.hours)]
+        series += [earlier for earlier in missed if any(room is not None for room in earlier.hours)]
         return History(now, series, self.raised)
 
     def limits(self) -> list[Limit]:
         """Estimate the time left until each resource is exhausted."""
-        return [Limit(each.kind, each.name, trend.seconds_left(each.hours)) for each in self.series]
+        return [Limit(series.kind, series.name, trend.seconds_left(series.hours)) for series in self.series]
 
 
 def path_of(prefix: Prefix) -> Path:

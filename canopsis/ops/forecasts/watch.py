@@ -63,7 +63,7 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
     return [forecast.subject for forecast in forecasts if forecast.state != "ok"]
 
 
-def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
+def _event(limit_forecast: Forecast, host: str, now: float) -> dict[str, object]:
     """Build the event that raises, renews or clears a forecast's alarm.
 
     Like a Prometheus alert, the alarm expires unless it is renewed. Canopsis does not raise its usual alarm for a
@@ -73,11 +73,11 @@ def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
         "connector": "canopsis",
         "connector_name": "forecasts",
         "event_type": "check",
-        "component": found.host or "canopsis",
-        "resource": f"forecast {found.subject}",
-        "state": _STATES[found.state],
-        "output": found.what,
-        "long_output": found.problem().todo if found.state != "ok" else "",
+        "component": limit_forecast.host or "canopsis",
+        "resource": f"forecast {limit_forecast.subject}",
+        "state": _STATES[limit_forecast.state],
+        "output": limit_forecast.what,
+        "long_output": limit_forecast.problem().todo if limit_forecast.state != "ok" else "",
         "alert_fingerprint": host,
         "alert_ends": now + forecast.VALID_SECONDS,
     }

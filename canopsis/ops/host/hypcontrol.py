@@ -63,10 +63,12 @@ def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
     The ``backup`` service is included if it has a supervisord program file, whatever hypcontrol.conf says, because an
     interrupted deployment may have updated only one of the two.
     """
-    found = {name: tuple(name for name in names if name != _BACKUP) for name, names in files.sections_of_host(prefix)}
+    sections = {
+        name: tuple(name for name in names if name != _BACKUP) for name, names in files.sections_of_host(prefix)
+    }
     if _BACKUP in services.service_names(prefix):
-        found["middleware"] += (_BACKUP,)
-    return list(found.items())
+        sections["middleware"] += (_BACKUP,)
+    return list(sections.items())
 
 
 def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:

@@ -30,13 +30,13 @@ def find(prefix: Prefix) -> dict[int, Process]:
     return {p.pid: p for p in everything if p.environment.get(SERVER_URL) in sockets and p.pid not in ours}
 
 
-def main_processes(found: Mapping[int, Process]) -> list[Process]:
-    """Return the processes in ``found`` that supervisord started directly, excluding their children.
+def main_processes(by_pid: Mapping[int, Process]) -> list[Process]:
+    """Return the processes in ``by_pid`` that supervisord started directly, excluding their children.
 
     Each leads a process group inside supervisord's session. A daemonized helper, such as RabbitMQ's epmd, has its own
     session and is excluded, because the helper must keep running until the program that uses it has stopped.
     """
-    return [p for p in found.values() if p.parent not in found and p.group == p.pid != p.session]
+    return [p for p in by_pid.values() if p.parent not in by_pid and p.group == p.pid != p.session]
 
 
 def end(

@@ -167,8 +167,8 @@ def _just_exited(program: Program) -> bool:
     return program.state == "EXITED" and program.now - program.stop < _RESTART_GRACE_SECONDS
 
 
-def _state(found: Mapping[str, Program], name: str) -> str:
-    return found[name].state if name in found else "STOPPED"
+def _state(programs: Mapping[str, Program], name: str) -> str:
+    return programs[name].state if name in programs else "STOPPED"
 
 
 def _reload_stopped(supervisor: Supervisor, names: Iterable[str]) -> set[str]:

@@ -152,7 +152,7 @@ class Supervisor:
 
     def _has_command(self, program: Program) -> bool:
         """Return whether the program's executable exists."""
-        own = (each for each in self.call("getAllConfigInfo") if each["name"] == program.name)
+        own = (config for config in self.call("getAllConfigInfo") if config["name"] == program.name)
         return any(shutil.which(shlex.split(program["command"])[0]) for program in own)
 
     def stop(self, name: str) -> None:

@@ -65,11 +65,11 @@ def order_by_cause(
     and the web server stopped.
     """
     broken = [(other, _services_down(other, states)) for other in others if _COMMAND_MARKER in other.todo]
-    causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]
+    causes = [(Finding(restore), [_RESTORE, ENGINES, "webserver"]) for restore in servers.unfinished_restore]
     causes += [(Finding(denial), [denial.where]) for denial in servers.denied]
-    for each, down in broken:
+    for broken_part, down in broken:
         if set(down).difference(*(known for _, known in causes)):
-            causes.append((Finding(each), down))
+            causes.append((Finding(broken_part), down))
     findings = [finding for finding, _ in causes]
     for other in others:
         if not any(other is finding.problem for finding in findings):
@@ -98,4 +98,4 @@ def _is_symptom(problem: Problem, down: Collection[str], host: str) -> bool:
     if is_about_local_engines:
         return any(service in down for service in ("mongodb", "rabbitmq-server", ENGINES))
     # "mongodb on HOST" refers to one member of a cluster, which may be on another host.
-    return " on " not in problem.where and any(problem.where.startswith(_SYMPTOMS.get(each, ())) for each in down)
+    return " on " not in problem.where and any(problem.where.startswith(_SYMPTOMS.get(service, ())) for service in down)

@@ -189,7 +189,7 @@ class Watchdog:
 
     def _report_end(self, outage: Outage, now: float) -> None:
         is_complete = self._send(outage, now)
-        if not any(each.key == outage.key and not each.has_ended for each in self._memory.outages):
+        if not any(other.key == outage.key and not other.has_ended for other in self._memory.outages):
             self._database.release(outage.key)
         if is_complete or now - (outage.recovered_at or now) > GIVE_UP_AFTER:
             self._memory.outages.remove(outage)

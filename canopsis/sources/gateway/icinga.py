@@ -71,9 +71,11 @@ class IcingaTracker:
 
     def compare_checkables(self, objects: Sequence[Json], comments: Iterable[Json]) -> Iterator[Event]:
         latest_comments = {
-            _checkable(each["host_name"], each["service_name"]): each
-            for each in sorted((comment["attrs"] for comment in comments), key=lambda comment: comment["entry_time"])
-            if each["entry_type"] == _ACKNOWLEDGEMENT_COMMENT
+            _checkable(attributes["host_name"], attributes["service_name"]): attributes
+            for attributes in sorted(
+                (comment["attrs"] for comment in comments), key=lambda comment: comment["entry_time"]
+            )
+            if attributes["entry_type"] == _ACKNOWLEDGEMENT_COMMENT
         }
         for result in objects:
             yield from self._compare_checkable(result["name"], result["attrs"], latest_comments.get(result["name"]))

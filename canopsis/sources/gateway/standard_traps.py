@@ -57,7 +57,7 @@ def interface_of(trap: Message) -> Message:
         return fields | {"interface": interface}
 
     of_vendor = [varbind for varbind in trap.get("varbinds") or () if str(varbind.get("oid")).startswith(_ENTERPRISES)]
-    if cells := [each["oid"] for each in of_vendor if not each["oid"].endswith(".0")]:
+    if cells := [variable["oid"] for variable in of_vendor if not variable["oid"].endswith(".0")]:
         # The index may have several parts, as in slot.port. The fingerprint keeps those ports apart.
         return fields | {"interface": cells[0].rpartition(".")[2], "fingerprint": cells[0]}
     is_port_number = len(of_vendor) == 1 and isinstance(of_vendor[0].get("value"), int)

@@ -116,9 +116,9 @@ def take_device_header(header: Header, received: float, zone: tzinfo) -> None:
         header.app, header.pid, header.text = tag["app"], tag["pid"] or "", header.text[tag.end() :]
 
 
-def _take_origin(header: Header, found: re.Match[str]) -> None:
-    header.text = header.text[found.end() :]
-    if (origin := found["origin"]) and not origin.isdecimal():
+def _take_origin(header: Header, match: re.Match[str]) -> None:
+    header.text = header.text[match.end() :]
+    if (origin := match["origin"]) and not origin.isdecimal():
         header.host = origin
 
 

@@ -65,7 +65,7 @@ class User:
             vector = bytes(a ^ b for a, b in zip(key[_DES_BLOCK:], salt, strict=True))
             # Triple DES with three equal keys is DES.
             return Cipher(TripleDES(key[:_DES_BLOCK] * 3), CBC(vector))
-        return Cipher(AES(key), CFB(b"".join((each & 0xFFFF_FFFF).to_bytes(4) for each in clock) + salt))
+        return Cipher(AES(key), CFB(b"".join((number & 0xFFFF_FFFF).to_bytes(4) for number in clock) + salt))
 
 
 def _stretch(hash_name: str, password: bytes) -> bytes:

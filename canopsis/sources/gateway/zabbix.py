@@ -94,8 +94,8 @@ def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]
     """
     if not problem_ids:
         return {}
-    found = api.call("event.get", {"output": ["eventid", "r_eventid"], "eventids": sorted(problem_ids)})
-    ids = {problem["eventid"]: problem["r_eventid"] for problem in found if int(problem["r_eventid"])}
+    problem_events = api.call("event.get", {"output": ["eventid", "r_eventid"], "eventids": sorted(problem_ids)})
+    ids = {problem["eventid"]: problem["r_eventid"] for problem in problem_events if int(problem["r_eventid"])}
     events = (
         api.call("event.get", {"output": ["eventid", "clock"], "eventids": sorted(set(ids.values()))}) if ids else ()
     )
@@ -123,8 +123,10 @@ def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json
     is_renamed = api.version >= _FIRST_WITH_HOST_GROUPS
     select_groups, groups = ("selectHostGroups", "hostgroups") if is_renamed else ("selectGroups", "groups")
     query = {"output": ["triggerid"], "monitored": True, "selectHosts": ["host"], select_groups: ["name"]}
-    found = api.call("trigger.get", query | {"triggerids": sorted({problem["objectid"] for problem in problems})})
-    triggers = {trigger["triggerid"]: trigger for trigger in found}
+    trigger_rows = api.call(
+        "trigger.get", query | {"triggerids": sorted({problem["objectid"] for problem in problems})}
+    )
+    triggers = {trigger["triggerid"]: trigger for trigger in trigger_rows}
     for problem in problems:
         if trigger := triggers.get(problem["objectid"]):
             event = {name: problem[name] for name in ("eventid", "clock", "name", "severity", "tags")}

@@ -36,8 +36,8 @@ MAPPING_2_PATH = f"/mapping-2{DIRECT_PATH}"
 def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     notification = {} if isinstance(payload, list) else object_of(payload, "body")
     alerts = payload if isinstance(payload, list) else list_of(notification.get("alerts"), "alerts")
-    for each in alerts:
-        alert = object_of(each, "alert")
+    for raw_alert in alerts:
+        alert = object_of(raw_alert, "alert")
         event = event_of(alert, notification, arrival)
         keep_sent_labels(event, alert)
         yield event
@@ -143,8 +143,8 @@ def _extra(
     return without_empty(extra)
 
 
-def _texts(found: object) -> dict[str, str]:
-    return {str(name): str(value) for name, value in found.items()} if isinstance(found, dict) else {}
+def _texts(mapping: object) -> dict[str, str]:
+    return {str(name): str(value) for name, value in mapping.items()} if isinstance(mapping, dict) else {}
 
 
 SOURCE = Source(

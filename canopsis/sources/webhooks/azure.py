@@ -54,12 +54,12 @@ _TAGS = ("monitoringService", "severity", "signalType")
 _EXTRA = {"alert_id": "alertId", "targets": "alertTargetIDs", "portal_url": "investigationLink"}
 
 
-def _object(found: object) -> Mapping[str, Any]:
-    return found if isinstance(found, dict) else {}
+def _object(value: object) -> Mapping[str, Any]:
+    return value if isinstance(value, dict) else {}
 
 
-def _list(found: object) -> list[Any]:
-    return found if isinstance(found, list) else []
+def _list(value: object) -> list[Any]:
+    return value if isinstance(value, list) else []
 
 
 def _is_resolved(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:

@@ -53,8 +53,8 @@ _EXTRA_FIELDS = {
 }
 
 
-def _values(found: object) -> list[dict[str, Any]]:
-    values = found.items() if isinstance(found, dict) else ()
+def _values(payload: object) -> list[dict[str, Any]]:
+    values = payload.items() if isinstance(payload, dict) else ()
     return [{"metric": str(name), "value": value} for name, value in values if isinstance(value, int | float)]
 
 

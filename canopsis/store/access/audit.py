@@ -101,8 +101,10 @@ def get(db: Store, entry_id: str) -> Document | None:
 def _encode_values(facts: Mapping[str, Any]) -> Document:
     encoded = {name: _ENCODER.encode(facts[name]) for name in _JSON_FIELDS if facts.get(name) is not None}
     return {
-        name: found if len(found) <= MAX_VALUE_BYTES else _ENCODER.encode(f"left out: {len(found)} bytes")
-        for name, found in encoded.items()
+        name: encoded_value
+        if len(encoded_value) <= MAX_VALUE_BYTES
+        else _ENCODER.encode(f"left out: {len(encoded_value)} bytes")
+        for name, encoded_value in encoded.items()
     }
 
 

@@ -207,13 +207,13 @@ def _require_other_admin(db: Store, name: str, session: ClientSession) -> None:
         raise InputError("roles", name, f"another enabled user with the role {ADMINISTRATOR}", detail)
 
 
-def _replace(db: Store, found: Document | None, new: User, session: ClientSession) -> None:
+def _replace(db: Store, stored: Document | None, new: User, session: ClientSession) -> None:
     """Replace a user's document, and keep the times of the last login and of each key's last use."""
-    old = found or {}
+    old = stored or {}
     keys = {key.sha256 for key in new.authkeys}
     noted = {"key_uses": {key: at for key, at in old.get("key_uses", {}).items() if key in keys}}
     noted |= {"last_login": old["last_login"]} if "last_login" in old else {}
-    document = msgspec.to_builtins(new) | noted | {"rev": revision(found) + 1}
+    document = msgspec.to_builtins(new) | noted | {"rev": revision(stored) + 1}
     db[COLLECTION].replace_one({"_id": new.name}, document, upsert=True, session=session)
 
 
@@ -245,20 +245,20 @@ def admit(db: Store, user: User) -> User | None:
     theirs = {"source": kept.pop("source"), "subject": kept.pop("subject")}
     with store_errors("writing users"):
         before = db[COLLECTION].find_one(theirs)
-        found = before if before and all(before.get(name) == value for name, value in facts.items()) else None
+        stored = before if before and all(before.get(name) == value for name, value in facts.items()) else None
         # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
-        for _ in range(0 if found else 2):
+        for _ in range(0 if stored else 2):
             with suppress(DuplicateKeyError):
                 change = {"$set": facts, "$inc": {"rev": 1}, "$setOnInsert": kept}
-                found = db[COLLECTION].find_one_and_update(
+                stored = db[COLLECTION].find_one_and_update(
                     theirs, change, upsert=True, return_document=ReturnDocument.AFTER
                 )
                 break
-        if found and not before:
+        if stored and not before:
             user_contacts.invalidate_caches(db)
-    if before and found:
-        _update_contacts(db, read(before), read(found))
-    return read(found) if found else None
+    if before and stored:
+        _update_contacts(db, read(before), read(stored))
+    return read(stored) if stored else None
 
 
 def adopt_roles(db: Store) -> None:

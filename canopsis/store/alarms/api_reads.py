@@ -78,9 +78,9 @@ def listing(db: Store, query: AlarmQuery) -> Page:
     if not query.fold:
         page = fetch(db, listed, condition(query), query.paging)
         return replace(page, data=[_as_listed(db, alarm) for alarm in page.data])
-    found = causes(db, query, query.paging.within)
-    page = fetch(db, listed, condition(query, found), query.paging)
-    counts = {"alarms": page.total + _count_followers(db, query, found)}
+    cause_rows = causes(db, query, query.paging.within)
+    page = fetch(db, listed, condition(query, cause_rows), query.paging)
+    counts = {"alarms": page.total + _count_followers(db, query, cause_rows)}
     return replace(page, data=[_as_listed(db, alarm) for alarm in page.data], counts=counts)
 
 
@@ -126,12 +126,12 @@ def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]
         return frozenset(document["_id"] for document in db[COLLECTION].find(wanted, ["_id"], batch_size=BATCH_SIZE))
 
 
-def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> int:
+def _count_followers(db: Store, query: AlarmQuery, cause_ids: Collection[str]) -> int:
     wanted = restrict_to_scope(
-        ALARM_LIST, {"$and": [folding.grouped_under_pattern(found), condition(query)]}, query.paging.within
+        ALARM_LIST, {"$and": [folding.grouped_under_pattern(cause_ids), condition(query)]}, query.paging.within
     )
     with store_errors("counting alarms"):
-        return db[COLLECTION].count_documents(wanted) if found else 0
+        return db[COLLECTION].count_documents(wanted) if cause_ids else 0
 
 
 def scoped_filter(db: Store, query: AlarmQuery) -> Condition:

@@ -105,4 +105,4 @@ def _current_alarms(db: Store, changed: Sequence[str], session: ClientSession) -
     The read uses the stream's session, so a replica that lags behind waits until it has these changes.
     """
     current = alarms.list_by_ids(db, changed, session) if changed else {}
-    return {each: current.get(each) for each in changed}
+    return {alarm_id: current.get(alarm_id) for alarm_id in changed}

@@ -109,6 +109,6 @@ def _group_stages(query: GroupQuery) -> list[Document]:
     ]
 
 
-def _show_group(found: Document) -> Document:
-    group = Group(found["_id"], found["count"], _BY_SEVERITY[found["badness"]], found["unhandled"])
+def _show_group(row: Document) -> Document:
+    group = Group(row["_id"], row["count"], _BY_SEVERITY[row["badness"]], row["unhandled"])
     return msgspec.structs.asdict(group)

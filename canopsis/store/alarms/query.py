@@ -114,28 +114,30 @@ def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condi
 
 
 def _pattern(query: AlarmQuery) -> Condition:
-    found = build_filter(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
-    return found | ({"$nor": [_filter_pattern(exclusion) for exclusion in query.excluded]} if query.excluded else {})
+    conditions = build_filter(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
+    return conditions | (
+        {"$nor": [_filter_pattern(exclusion) for exclusion in query.excluded]} if query.excluded else {}
+    )
 
 
 def _filter_pattern(query: AlarmQuery) -> Condition:
-    found = query.pattern(query.search, SEARCHED) | build_filter(
+    conditions = query.pattern(query.search, SEARCHED) | build_filter(
         status=query.status, created=window(query.since, query.until)
     )
-    found |= build_filter(resolved=window(query.resolved_from, None))
+    conditions |= build_filter(resolved=window(query.resolved_from, None))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
         if wanted is not None:
-            found[name] = {"$ne": None} if wanted else None
+            conditions[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
-        found["ack.author"] = name_pattern({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
+        conditions["ack.author"] = name_pattern({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
     if query.business_service is not None:
-        found["business_services"] = query.business_service
+        conditions["business_services"] = query.business_service
     if query.cause is not None:
-        found["cause.alarm_id"] = query.cause
+        conditions["cause.alarm_id"] = query.cause
     if query.window is not None:
-        found["maintenance.window"] = like(window=query.window)["window"]
-    every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+        conditions["maintenance.window"] = like(window=query.window)["window"]
+    every = [*conditions.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
     for either in query.filters_or_tags:
         by_filter = [] if either.filter is None else [_filter_pattern(either.filter)]
         every.append({"$or": [*by_filter, build_filter(tags=either.tags)]})
@@ -153,7 +155,7 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
             advice = "Remove it, or poll the list of alarms"
             raise InputError("problem_state", ",".join(query.problem_state), allowed, problem=problem, advice=advice)
         every.append(build_filter(_id=query.ids_in_problem_state))
-    return found | ({"$and": every} if every else {})
+    return conditions | ({"$and": every} if every else {})
 
 
 def compile_matcher(query: AlarmQuery, folded: Collection[str] | None = None) -> Matcher:

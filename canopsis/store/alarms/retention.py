@@ -49,12 +49,12 @@ def find_expired(db: Store, before: float, *, after: pages.Place | None, limit: 
             expired += (
                 rows.find(wanted, fields, sort=_ORDER, limit=limit - len(expired)) if len(expired) < limit else ()
             )
-        cause_ids = list({_cause_id(each) for each in expired})
+        cause_ids = list({_cause_id(alarm) for alarm in expired})
         causes = rows.find({"_id": {"$in": cause_ids}}, ["open", "cause.alarm_id"])
         # An incident's figures count the alarms grouped under it, so these stay until its own figures are final.
         needed_by = {cause["_id"] for cause in causes if cause["open"] or not _cause_id(cause)}
     last = [expired[-1]["resolved"], expired[-1]["_id"]] if len(expired) == limit else None
-    return ExpiredAlarms([each for each in expired if _cause_id(each) not in needed_by], last)
+    return ExpiredAlarms([alarm for alarm in expired if _cause_id(alarm) not in needed_by], last)
 
 
 def _cause_id(alarm: Document) -> str:
@@ -71,17 +71,20 @@ def orphaned_steps(db: Store, before: float, *, after: str, limit: int) -> tuple
         documents = list(
             db[alarm_steps.COLLECTION].find(wanted, ["alarm_id", "segments.alarm_id"], sort=[("_id", 1)], limit=limit)
         )
-        owners = {each["_id"]: [segment["alarm_id"] for segment in each.get("segments", [each])] for each in documents}
+        owners = {
+            document["_id"]: [segment["alarm_id"] for segment in document.get("segments", [document])]
+            for document in documents
+        }
         every_owner = list({alarm_id for owner in owners.values() for alarm_id in owner})
         stored = set(db[alarms.COLLECTION].distinct("_id", {"_id": {"$in": every_owner}}))
-    writes = [write for name, each in owners.items() if (write := _erasure(name, each, stored))]
+    writes = [write for name, alarm_ids in owners.items() if (write := _erasure(name, alarm_ids, stored))]
     return writes, documents[-1]["_id"] if len(documents) == limit else None
 
 
 def _erasure(document_id: str, owners: list[str], stored: Collection[str]) -> Operation | None:
     if not any(owner in stored for owner in owners):
         return Delete(document_id)
-    orphans = [place for place, each in enumerate(owners) if each and each not in stored]
+    orphans = [place for place, owner in enumerate(owners) if owner and owner not in stored]
     emptied = {f"segments.{place}": alarm_steps.EMPTY_SEGMENT for place in orphans}
     return Update({"_id": document_id}, {"$set": emptied}) if emptied else None
 

@@ -44,8 +44,8 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
     It runs in the same transaction as the changes to their alarms.
     """
     encoded = [msgspec.to_builtins(segment) for segment in segments]
-    for each in encoded:
-        del each["_id"]
+    for encoded_step in encoded:
+        del encoded_step["_id"]
     return Insert({"_id": document, "segments": encoded}, guarded=True)
 
 

@@ -101,15 +101,15 @@ class _BackupRun:
     def _copy_schemas(self) -> list[str]:
         """Back up the options and indexes of each collection, and return the collection names."""
         names = []
-        for found in sorted(self._db.list_collections(), key=lambda collection: str(collection["name"])):
-            name, kind = found["name"], found["type"]
+        for description in sorted(self._db.list_collections(), key=lambda collection: str(collection["name"])):
+            name, kind = description["name"], description["type"]
             if name == leases.COLLECTION or name.startswith("system."):
                 continue
-            if kind != "collection" or found["options"].get("capped"):
+            if kind != "collection" or description["options"].get("capped"):
                 what = "capped collection" if kind == "collection" else kind
                 raise SiteError(f"{name} is a {what}, which a backup cannot hold: move it to another database")
             indexes = [index for index in self._db[name].list_indexes() if index["name"] != "_id_"]
-            self._put(Part(name, "shape", 1, encode({"options": found["options"], "indexes": indexes})))
+            self._put(Part(name, "shape", 1, encode({"options": description["options"], "indexes": indexes})))
             names.append(name)
         return names
 

@@ -44,5 +44,11 @@ def listing(db: Store, query: BusinessServiceQuery) -> Page:
             parts.append({"id": {"$in" if query.problems else "$nin": failing}})
         if scope is not None:
             every = db[rules.COLLECTION].distinct("id", {"kind": KIND.name})
-            parts.append({"id": {"$in": [each for each in every if scope.holds(business_service_entity(each))]}})
+            parts.append(
+                {
+                    "id": {
+                        "$in": [service_id for service_id in every if scope.holds(business_service_entity(service_id))]
+                    }
+                }
+            )
     return rules.page_of(db, _LIST, {"$and": parts}, replace(query.paging, within=None))

@@ -23,7 +23,7 @@ def of_period(db: Store, versions: Mapping[str, Sequence[Version]], period: str,
     overall = Period(min(span.start for _, span in spans), max(span.stop for _, span in spans))
     corrections = history.corrections(db, frames, overall)
     proposed, final_until = proposals.undecided(db, frames, overall), states.final_until(db, now)
-    found = []
+    service_figures = []
     for (name, frame), measured in zip(frames.items(), sums.measure(db, spans, versions, now), strict=True):
         revisions = frame.revisions(corrections.get(name, ()))
         totals = sums.apply_corrections(db, name, frame.measured, measured, corrections=revisions[-1], now=now)
@@ -32,5 +32,5 @@ def of_period(db: Store, versions: Mapping[str, Sequence[Version]], period: str,
         figures.proposal_count = sum(
             proposal.start < stop and start < proposal.stop for proposal in proposed.get(name, ())
         )
-        found.append(figures)
-    return found
+        service_figures.append(figures)
+    return service_figures

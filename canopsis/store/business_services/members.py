@@ -140,8 +140,8 @@ def host_checks_among(
 ) -> list[str]:
     """Return the entities whose failure means that their host is down, by the grouping rules. Raises StoreError."""
     matchers = [rule.matches for rule in rules.rules if rule.rule.by == "host"]
-    found = by_ids(db, entity_ids, attempt) if matchers and entity_ids else []
-    failing = {document.entity_id: document.subject | {"state": CRITICAL} for document in found if document.subject}
+    documents = by_ids(db, entity_ids, attempt) if matchers and entity_ids else []
+    failing = {document.entity_id: document.subject | {"state": CRITICAL} for document in documents if document.subject}
     return [name for name, subject in failing.items() if any(matches(subject) for matches in matchers)]
 
 
@@ -161,11 +161,11 @@ def container_updates(changes: Mapping[str, Containers]) -> list[Operation]:
         Update(
             {"_id": {"$in": ids}},
             {
-                "$set": {BUSINESS_SERVICES: each.ids, "business_impact": each.impact} | entities.CHANGED,
+                "$set": {BUSINESS_SERVICES: containers.ids, "business_impact": containers.impact} | entities.CHANGED,
                 "$inc": {"rev": 1},
             },
         )
-        for each, ids in groups.items()
+        for containers, ids in groups.items()
     ]
 
 
@@ -204,7 +204,9 @@ def evaluate(
         graph.put_entity(candidate.entity_id, candidate.subject, evidence.status(candidate.entity_id))
     graph.settle()
     reporters = {name: evidence.worst_alarm(name)[0] for name, member in graph.members.items() if member.status.state}
-    return LiveGraph(graph, {name: open_alarms[each] for name, each in reporters.items() if each in open_alarms})
+    return LiveGraph(
+        graph, {name: open_alarms[entity_id] for name, entity_id in reporters.items() if entity_id in open_alarms}
+    )
 
 
 def _read_evidence(db: Store, evidence: Evidence, open_alarms: Mapping[str, Document], now: float) -> None:

@@ -84,7 +84,10 @@ def apply_corrections(
     ]
     if not overlapping:
         return totals
-    start, stop = min(each.start for each in overlapping), max(each.stop for each in overlapping)
+    start, stop = (
+        min(correction.start for correction in overlapping),
+        max(correction.stop for correction in overlapping),
+    )
     part = Period(max(start, span.start), min(stop, span.stop))
     past = history.load(db, service_id, part, now)
     return totals + replace(past, corrections=overlapping).totals(part) - replace(past, corrections=()).totals(part)

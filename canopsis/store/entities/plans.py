@@ -131,7 +131,7 @@ def new_cycle_links(db: Store, plan: Plan) -> list[ParentLink]:
 
 def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
     """Warn about host names that differ only in case, within an import or from a stored host. Raises StoreError."""
-    listed = (each for each in plan.places if _is_host(each) and each not in plan.deleted)
+    listed = (entity_id for entity_id in plan.places if _is_host(entity_id) and entity_id not in plan.deleted)
     parents = (parent for above in plan.parents.values() for parent in above)
     hosts = dict.fromkeys((*listed, *_hosts(plan), *parents))
 
@@ -234,7 +234,7 @@ def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
         document["_id"]: document["parents"] for document in _find(db, "parents", filter(_is_host, gone), "parents")
     }
     for child, above in sorted(children.items()):
-        lost = [each for each in above if each in gone]
+        lost = [parent for parent in above if parent in gone]
         if child in gone or child in plan.parents:
             continue
         if not plan.reaches(child):

@@ -202,15 +202,15 @@ class _Scan:
             return False
         return moment >= after.time if self.newest_first else moment <= after.time
 
-    def rest(self, found: Iterable[_Candidate]) -> Iterator[_Candidate]:
-        """Yield the events of ``found`` that follow the pagination cursor. ``found`` must be sorted in scan order."""
+    def rest(self, candidates: Iterable[_Candidate]) -> Iterator[_Candidate]:
+        """Yield the candidates that follow the pagination cursor. They must be sorted in scan order."""
         skipping = self.after is not None
-        for each in found:
-            if skipping and self.after is not None and each.cursor.time == self.after.time:
-                skipping = each.cursor.event_id != self.after.event_id
+        for candidate in candidates:
+            if skipping and self.after is not None and candidate.cursor.time == self.after.time:
+                skipping = candidate.cursor.event_id != self.after.event_id
                 continue
             skipping = False
-            yield each
+            yield candidate
 
 
 def _matcher(db: Store, query: EventQuery) -> Matcher:
@@ -231,12 +231,14 @@ def _pattern(query: EventQuery) -> Document:
     if query.state is not None:
         # For other event types, the pattern would match a ``state`` among their extra fields.
         types = [name for name in _WITH_STATE if types is None or name in types]
-    found = query.pattern(query.search, _SEARCHED) | name_pattern({"entity_id": query.entity_id}, literal=query.literal)
-    found |= build_filter(event_type=types, timestamp=window(query.since, query.until or None))
+    conditions = query.pattern(query.search, _SEARCHED) | name_pattern(
+        {"entity_id": query.entity_id}, literal=query.literal
+    )
+    conditions |= build_filter(event_type=types, timestamp=window(query.since, query.until or None))
     if query.resource and not query.resource.strip("*") and not query.literal:
         # Saved views rely on it: here ``resource:*`` also finds the events without a resource.
-        del found["resource"]
-    return found
+        del conditions["resource"]
+    return conditions
 
 
 def _parse_cursor(text: str) -> _Cursor | None:
@@ -252,34 +254,34 @@ def _parse_cursor(text: str) -> _Cursor | None:
         raise InputError("after", text, allowed, problem=problem, advice=advice) from None
 
 
-def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:
+def _page(candidates: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:
     """Collect the matching events into a page, until the size or time limit. A limit of 0 only counts them.
 
-    Between events, ``found`` yields pagination cursors: points at which the search can stop and later resume.
+    Between events, ``candidates`` yields pagination cursors: points at which the search can stop and later resume.
     """
     limit = scan.query.paging.limit
     data: list[Document] = []
     seconds = SEARCH_SECONDS if scan.query.paging.can_resume else UNRESUMABLE_SEARCH_SECONDS
     seconds_without_match = max(seconds, FIRST_MATCH_FACTOR * SEARCH_SECONDS)
     started, size, count, last = time.monotonic(), 0, 0, scan.after
-    for each in found:
-        if isinstance(each, _Cursor):
+    for candidate in candidates:
+        if isinstance(candidate, _Cursor):
             is_full = 0 < limit <= count
             is_out_of_time = time.monotonic() - started > (seconds if count else seconds_without_match)
             if is_out_of_time or is_full:
                 # Finding out whether more events match could take long.
-                return Page(count, data, exact=False, next=each.text())
-            last = each
-        elif matches(each.event):
+                return Page(count, data, exact=False, next=candidate.text())
+            last = candidate
+        elif matches(candidate.event):
             count += 1
             if not limit:
                 continue
-            document = show_event(each.event, each.group)
+            document = show_event(candidate.event, candidate.group)
             size += len(bson.encode(document))
             if count > limit or (data and size > PAGE_BYTES):
                 return Page(count, data, exact=False, next=None if last is None else last.text())
             data.append(document)
-            last = each.cursor
+            last = candidate.cursor
     return Page(count, data, exact=scan.after is None)
 
 
@@ -289,7 +291,7 @@ def _as_received(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
     needle = scan.needle()
     for received, groups in _batches_by_time(db, scan):
         if not scan.is_before(received):
-            yield from scan.rest(each for group in groups for each in _of_group(group, scan, needle))
+            yield from scan.rest(candidate for group in groups for candidate in _of_group(group, scan, needle))
             yield _Cursor(received)
 
 
@@ -339,8 +341,10 @@ def _of_entity(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
     scan.query.paging.weigh(_SEGMENTS_PER_QUERY * segments.MAX_SEGMENT_BYTES)
     for part in _hour_ranges(db, scan):
         there = _hours_with_events(db, scan.entity or "", part)
-        for hour in (each for each in part if each in there):
-            yield from scan.rest(each for each in _of_hour(db, scan, hour) if not scan.is_before(each.cursor.time))
+        for hour in (listed_hour for listed_hour in part if listed_hour in there):
+            yield from scan.rest(
+                candidate for candidate in _of_hour(db, scan, hour) if not scan.is_before(candidate.cursor.time)
+            )
             yield _end_of(hour, scan)
         yield _end_of(part[-1], scan)
 
@@ -386,7 +390,7 @@ def _of_hour(db: Store, scan: _Scan, hour: int) -> Iterator[_Candidate]:
         ids = [span["_id"] for span in spans[begin : begin + _SEGMENTS_PER_QUERY]]
         for segment in db[COLLECTION].find({"_id": {"$in": ids}}, {"z": 1}):
             ready += _of_segment(segment, entity, hour)
-        ready.sort(key=lambda each: each[:3], reverse=not scan.newest_first)
+        ready.sort(key=lambda entry: entry[:3], reverse=not scan.newest_first)
         following = spans[begin + _SEGMENTS_PER_QUERY :]
         while ready and (not following or _is_next(ready[-1][0], following[0], scan)):
             yield ready.pop()[3]

@@ -300,7 +300,7 @@ def merge_documents(parts: Sequence[Mapping[str, Any]], *, values: bool = True) 
         "t0": min(part["t0"] for part in parts),
         "t1": max(part["t1"] for part in parts),
         "at": max(part["at"] for part in parts),
-        "ids": [each for part in parts for each in part["ids"]],
+        "ids": [event_id for part in parts for event_id in part["ids"]],
         "entities": _union(map(_key_of_hour, part["entities"]) for part in parts),
         "types": _union(part["types"] for part in parts),
         "states": _union(part["states"] for part in parts),
@@ -325,7 +325,7 @@ def without_entities(segment: Mapping[str, Any], entity_ids: Collection[str]) ->
 
 
 def _union(lists: Iterable[Iterable[Any]]) -> list[Any]:
-    return sorted({each for found in lists for each in found})
+    return sorted({value for values in lists for value in values})
 
 
 def compress(data: bytes) -> bytes:

@@ -105,7 +105,7 @@ def set_fields(db: Store, incident_id: str, fields: Mapping[str, object]) -> boo
 
 def add_to_lists(db: Store, incident_id: str, /, **items: Sequence[object]) -> bool:
     """Add items to the named lists, unless they are there. Return False if another open incident has such an alarm."""
-    added = {name: {"$each": msgspec.to_builtins(each)} for name, each in items.items()}
+    added = {name: {"$each": msgspec.to_builtins(entries)} for name, entries in items.items()}
     return _update(db, incident_id, {"$addToSet": added})
 
 

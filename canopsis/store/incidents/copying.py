@@ -163,7 +163,7 @@ class _CopyPass:
             if page := rules.get(self._db, status_page.KIND.name, publication.page):
                 updates = status_pages.updates(self._db, publication.page)
                 own = (update for update in updates if update.incident == publication.incident)
-                self._entries += (timeline.copy_update(each, page["title"]) for each in own)
+                self._entries += (timeline.copy_update(update, page["title"]) for update in own)
 
     def _insert_new_entries(self) -> list[Operation]:
         copied = entries.read_copied_kinds(self._db, self._incident.id)

@@ -88,13 +88,13 @@ def find_covered(
                 entity for entity in matching_entities(db, pattern, until) if scope is None or scope.holds(entity)
             )
             hosts = _find_checked_hosts(db, coverage.entities, host_checks, until)
-            for each in chain(_find_grouped_entities(db, list(states), until), _find_dependents(db, hosts, until)):
-                if each not in coverage.entities and (scope is None or scope.holds(each)):
-                    coverage.behind.add(each)
+            for indirect in chain(_find_grouped_entities(db, list(states), until), _find_dependents(db, hosts, until)):
+                if indirect not in coverage.entities and (scope is None or scope.holds(indirect)):
+                    coverage.behind.add(indirect)
         except TimeoutError:
             coverage.exact = False
         coverage.states.update(state for state, _ in states.values())
-        first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda each: _severity_key(*states[each]))
+        first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda entity_id: _severity_key(*states[entity_id]))
         stored = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
         shown = (document | of_alerts.get(document["_id"], {}) for document in stored)
         coverage.worst = sorted(shown, key=lambda alarm: first.index(alarm["_id"]))

@@ -87,13 +87,13 @@ def maintenance_periods(
     if not via_business_services:
         facts = msgspec.structs.replace(facts, business_services=())
     subject = subject_of(entity["_id"], facts, entity.get("connectors", ()))
-    found = (
+    covered = (
         _periods_in_force(version, span)
         for version in windows.covering_versions(db, entity["_id"], facts.business_services, span)
         if "listed" in version.window
         or (version.window["pattern"] and pattern.compile(version.window["pattern"])(subject))
     )
-    return list(islice(merge(*found), limit))
+    return list(islice(merge(*covered), limit))
 
 
 def _periods_in_force(version: windows.WindowVersion, span: Period) -> Iterator[MaintenancePeriod]:

@@ -23,9 +23,9 @@ def build_prefilter(pattern: Mapping[str, Any], fields: Fields) -> Condition:
 
 def _parts(name: str, wanted: Any, fields: Fields) -> Iterator[Condition]:  # noqa: ANN401 - JSON
     if name == "$and":
-        yield from (build_prefilter(each, fields) for each in wanted)
+        yield from (build_prefilter(part, fields) for part in wanted)
     elif name == "$or":
-        choices = [build_prefilter(each, fields) for each in wanted]
+        choices = [build_prefilter(part, fields) for part in wanted]
         yield {"$or": choices} if all(choices) else {}
     elif name[0] != "$" and (path := fields(name)) is not None:
         operators = wanted if isinstance(wanted, dict) else {"$eq": wanted}

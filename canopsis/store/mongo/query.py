@@ -342,13 +342,13 @@ def search(text: str, fields: Sequence[str], *, literal: bool = False) -> Condit
     return condition_of(all_words(text, fields, literal=literal))
 
 
-def _page_with_total(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:
+def _page_with_total(db: Store, collection: str, condition: Condition, paging: Paging, count_on_page: int) -> Page:
     """Return a ``Page`` that has the list's total count but no rows yet.
 
-    ``found`` is the number of rows fetched for the page, at most ``limit + 1``. On the last page, it saves counting.
+    ``count_on_page`` is the number of rows fetched, at most ``limit + 1``. On the last page, it saves counting.
     """
-    end = paging.skip + found
-    if 0 < found <= paging.limit and not paging.after:
+    end = paging.skip + count_on_page
+    if 0 < count_on_page <= paging.limit and not paging.after:
         return Page(end, [])
     if not condition:
         # MongoDB's estimate can stay wrong after a crash, so use it only where there is too much to count.

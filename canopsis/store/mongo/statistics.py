@@ -23,4 +23,4 @@ def sizes(db: Store) -> Document:
 
 def _of_collection(db: Store, name: str) -> Document:
     shards = [row["storageStats"] for row in db[name].aggregate([{"$collStats": {"storageStats": {}}}])]
-    return {each: sum(shard.get(each, 0) for shard in shards) for each in _OF_COLLECTION}
+    return {figure: sum(shard.get(figure, 0) for shard in shards) for figure in _OF_COLLECTION}

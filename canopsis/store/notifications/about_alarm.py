@@ -27,10 +27,10 @@ def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -
     with store_errors("reading notifications"):
         names = sorted(db[COLLECTION].distinct("rule", {"alarm_id": alarm_id}) if rules is None else rules)
         by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MAX_RULES]]
-        rows = sorted((row for each in by_rule for row in each), key=lambda row: (row["created"], row["_id"]))
+        rows = sorted((row for rule_rows in by_rule for row in rule_rows), key=lambda row: (row["created"], row["_id"]))
         wanted = sorted({row["digest"] for row in rows if "digest" in row})
         digests = {document["_id"]: document for document in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
-    is_cut = len(names) > MAX_RULES or any(len(each) == 2 * AT_EACH_END for each in by_rule)
+    is_cut = len(names) > MAX_RULES or any(len(rule_rows) == 2 * AT_EACH_END for rule_rows in by_rule)
     return [_delivery(row, digests.get(row.get("digest"), row)) for row in rows], is_cut
 
 

@@ -96,4 +96,6 @@ def pending_events(db: Store, attempt: Attempt = skip_nothing) -> list[TicketAnn
 
 def published_update(news: list[TicketAnnouncement]) -> Update:
     """Return the write that records these ticket events as published."""
-    return Update({"news.event_id": {"$gt": "", "$in": [each.event_id for each in news]}}, {"$unset": {"news": True}})
+    return Update(
+        {"news.event_id": {"$gt": "", "$in": [ticket.event_id for ticket in news]}}, {"$unset": {"news": True}}
+    )

@@ -96,14 +96,14 @@ def pages(db: Store, span: Period, attempt: Attempt = skip_nothing) -> list[Page
 
     with store_errors("counting pages"):
         wanted = {"sent": {"$gte": date_of(span.start), "$lt": date_of(span.stop)}}
-        found = [(row, read_urgent(row)) for row in rows.find(wanted, fields, hint="by_sent")]
+        with_urgency = [(row, read_urgent(row)) for row in rows.find(wanted, fields, hint="by_sent")]
         in_digests: dict[str, list[tuple[str, Document]]] = defaultdict(list)
-        if digest_ids := [row["_id"] for row, _ in found if row.get("folded")]:
+        if digest_ids := [row["_id"] for row, _ in with_urgency if row.get("folded")]:
             for row in rows.find({"digest": {"$in": digest_ids, "$gt": ""}}, fields):
                 in_digests[row["digest"]] += read_urgent(row)
     return [
         Page(row["sent"].timestamp(), row.get("receiver", ""), urgent[0][0], [alert for _, alert in urgent])
-        for row, own in found
+        for row, own in with_urgency
         if (urgent := own or in_digests.get(row["_id"]))
     ]
 

@@ -51,7 +51,7 @@ def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSet
     with store_errors("summing alarms"):
         rows = db[alarms.COLLECTION]
         documents = list(rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE))
-        incidents = [each for each in documents if alarm_sums.is_incident(each)]
+        incidents = [alarm for alarm in documents if alarm_sums.is_incident(alarm)]
         for part in _in_batches(incidents):
             wanted = {"cause.alarm_id": {"$in": [alarm["_id"] for alarm in part]}}
             for follower in rows.find(wanted, ["cause.alarm_id", *of_subjects], batch_size=_BATCH_SIZE):
@@ -61,7 +61,7 @@ def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSet
             results = runs.automatic_results(db, [alarm["_id"] for alarm in part])
             for alarm in part:
                 alarm["automatic_run"] = results.get(alarm["_id"])
-    revision = _revision([each["rev"] for each in documents if each["open"]])
+    revision = _revision([alarm["rev"] for alarm in documents if alarm["open"]])
     return alarm_sums.sum_alarms(day, documents, followers, settings.site_info), revision
 
 
@@ -85,7 +85,7 @@ def _restore_needed_steps(db: Store, incidents: Iterable[Document]) -> None:
 
 
 def _as_steps(stored: Iterable[Document]) -> list[Step]:
-    return msgspec.convert([{"message": "", "e": ""} | each for each in stored], list[Step])
+    return msgspec.convert([{"message": "", "e": ""} | step for step in stored], list[Step])
 
 
 def _revision(revisions: Sequence[int]) -> str:

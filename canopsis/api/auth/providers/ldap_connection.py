@@ -132,7 +132,7 @@ class Directory:
                 connection = self._open(url, dn, password)
             except LoginServerError as error:
                 failures.append(str(error))
-                self._urls = (*(each for each in self._urls if each != url), url)
+                self._urls = (*(other for other in self._urls if other != url), url)
             else:
                 return connection
         raise LoginServerError("; ".join(failures))

@@ -237,7 +237,7 @@ class Directory:
                 else:
                     audience.missing.append(Verdict("gap", text))
             elif address.kind == "team" and (of_team := self._team_addresses(address)):
-                queue.extend((each, None, via_rota) for each in of_team)
+                queue.extend((team_address, None, via_rota) for team_address in of_team)
             elif address.kind == "alarm" and (of_owners := self._owner_addresses(text, owners)):
                 queue.extend((owner, None, via_rota) for owner in of_owners)
             else:
@@ -245,8 +245,8 @@ class Directory:
         return audience
 
     def _team_addresses(self, address: Address) -> list[str]:
-        found = self.teams.get(address.name)
-        return [] if found is None else found.addresses(address.place, address.role)
+        team = self.teams.get(address.name)
+        return [] if team is None else team.addresses(address.place, address.role)
 
     def _owner_addresses(self, text: str, owners: Collection[str]) -> list[str]:
         """Resolve an address such as ``alarm:team`` to the contact or team that this field of the alarm names.

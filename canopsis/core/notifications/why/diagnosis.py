@@ -151,12 +151,12 @@ def _reports_last_state_change(missed: MissedAlarm, rule: ActiveRule, saved_at: 
     if step is None or step.muted or step.t <= saved_at or step.t < missed.critical_since:
         return False
 
-    words = {each.type for each in alarm.steps if each.e == step.e}
+    words = {other.type for other in alarm.steps if other.e == step.e}
     if step == alarm.steps[0]:
         words.add(OPENED)
     if rule.act.on.isdisjoint(words):
         return False
 
     # A rule with a notifier does not catch up on a change that happened outside its hours or during a snooze.
-    may_have_been_snoozed = any(each.type == "unsnooze" and each.t > step.t for each in alarm.steps)
+    may_have_been_snoozed = any(other.type == "unsnooze" and other.t > step.t for other in alarm.steps)
     return rule.act.mode is Mode.PAGING or (rule.is_active(step.t) and not may_have_been_snoozed)

@@ -166,15 +166,15 @@ class _DryRun:
         plan = self._plan({result.stage for result in results if not result.passed})
         sent_now = [finding for finding in plan if finding.stage == "outbox" and finding.t == now]
         results.append(StageResult("outbox", bool(sent_now), sent_now))
-        found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
+        dry_run = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
         if self.ready.is_active(now):
             message = self.ready.act.message("", self._first_alert(plan))
-            found.subject, found.body = message.subject, message.text
+            dry_run.subject, dry_run.body = message.subject, message.text
             if rule.notifier in _WEBHOOKS:
-                found.subject = message.webhook_subject or message.subject
+                dry_run.subject = message.webhook_subject or message.subject
             if message.failures:
-                found.failure = "; ".join(message.failures.values())
-        return found
+                dry_run.failure = "; ".join(message.failures.values())
+        return dry_run
 
     def _run_write_back(self) -> RuleDryRun:
         """Show whether an acknowledgement would be written back. Only the rule's schedule can prevent that."""

@@ -146,7 +146,10 @@ def _combine_rules(states: Sequence[ProblemState], targets: RuleTargets) -> Prob
     # A chat room does not stand in for people, nor one rule's people for those whom another is trying to reach.
     personal = [state for state in states if state.rule not in targets.impersonal and state.reason != "no_rule"]
     deciding = [state for state in personal if state.reason == "delivering"] or personal or states
-    first = min(deciding, key=lambda each: (_PRECEDENCE.index(each.state), each.until or 0.0, not each.reached))
+    first = min(
+        deciding,
+        key=lambda rule_state: (_PRECEDENCE.index(rule_state.state), rule_state.until or 0.0, not rule_state.reached),
+    )
     return _with_all_reached(first, states) if first.state == "paged" else first
 
 
