@@ -669,3 +669,29 @@ def test_a_follower_that_leaves_an_older_group_waits_for_its_own_next_step():
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
     )
+
+
+def test_a_follower_keeps_its_step_when_its_cause_joins_another_group_during_a_restart():
+    assert_guarantee_holds(
+        Report(at("07:31:13.2"), "sw2-h0/disk", UNKNOWN),
+        Report(at("07:31:14.2"), "sw2", UNKNOWN),
+        Report(at("07:31:14.2"), "sw2-h0", CRITICAL),
+        Restart(at("07:40:48"), at("07:52:14")),
+        Report(at("07:40:52.8"), "sw2", CRITICAL),
+        Report(at("07:40:56.5"), "core", CRITICAL),
+        rules=(
+            Rule(
+                "rule0",
+                to=("ops-chat",),
+                states=(CRITICAL,),
+                after=300,
+                escalate=(Step(600, ("rota:ops",)),),
+                repeat=3600,
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

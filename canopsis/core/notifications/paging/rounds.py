@@ -323,9 +323,13 @@ class _Round:
     def _processing_order(self, alarm_id: str) -> tuple[bool, float, tuple[bool, bool], str]:
         """Sort key that puts resolved alarms before open ones, and grouped alarms before their root causes."""
         alarm = self._result.alarms.get(alarm_id)
-        was_follower = any(notice.under for notice in self._notices[alarm_id].values())
-        # An alarm that has left its group comes after its own new followers, and before its former cause.
-        place = (False, False) if alarm is not None and alarm.cause is not None else (True, not was_follower)
+        notices = self._notices[alarm_id].values()
+        if alarm is not None and alarm.cause is not None:
+            # A cause that has joined a group comes after its former followers, which take over its escalation's step.
+            place = False, any(self._followers.get(notice.id) for notice in notices)
+        else:
+            # An alarm that has left its group comes after its own new followers, and before its former cause.
+            place = True, not any(notice.under for notice in notices)
         if alarm is None or alarm.open:
             return True, 0.0, place, alarm_id
         return False, alarm.resolved or 0.0, place, alarm_id
