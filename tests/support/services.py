@@ -276,6 +276,15 @@ class Pager(Service):
         elif not live:
             self.alerts.append([key, status, urgency])
 
+    def unacknowledge(self, key: str):
+        for alert in self.alerts:
+            if alert[:2] == [key, "acknowledged"]:
+                alert[1] = "open"
+
+    @property
+    def live_alerts(self) -> list[list[str]]:
+        return [alert for alert in self.alerts if alert[1] != "closed"]
+
     def set_urgency(self, key: str, urgency: str):
         for alert in self.alerts:
             if alert[0] == key and alert[1] != "closed":
@@ -336,10 +345,12 @@ class Jsm(Pager):
         demand(request.headers["Authorization"] == f"GenieKey {KEY}", 401, {"message": "Could not authenticate"})
         if (request.method, request.path) == ("GET", "/v2/alerts/requests/43a29c5c"):
             return ScriptedResponse(200, {"data": {"success": True, "status": "Created alert"}})
-        if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|close)", request.path):
+        if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|unacknowledge|close)", request.path):
             json_of(request, fields({}, source=text(100), note=text(25_000)), 422)
             # Otherwise JSM accepts the request, and then looks up the alert by id.
-            if request.query == {"identifierType": "alias"}:
+            if request.query == {"identifierType": "alias"} and found[2] == "unacknowledge":
+                self.unacknowledge(found[1])
+            elif request.query == {"identifierType": "alias"}:
                 self.act(found[1], {"acknowledge": "acknowledged", "close": "closed"}[found[2]])
         elif found := re.fullmatch(r"/v2/alerts/([^/]+)/priority", request.path):
             change = json_of(request, fields({"priority": self.ALERT["properties"]["priority"]}), 422, "PUT")

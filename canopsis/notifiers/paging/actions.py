@@ -1,4 +1,4 @@
-"""Maps a notification to the actions of a paging service: open, acknowledge or close."""
+"""Maps a notification to the actions of a paging service: open, reopen, acknowledge or close."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from canopsis.core.notifications.messages.message import Message
 from canopsis.core.status import WEIGHTS
 from canopsis.notifiers.notifier import Receipt
 
-Action = Literal["open", "acknowledge", "close"]
+Action = Literal["open", "reopen", "acknowledge", "close"]
+"""``reopen`` is like ``open``, but also notifies if the alert is acknowledged in the paging service."""
 
 CRITICAL = 2
 
@@ -70,5 +71,17 @@ def _actions(message: Message) -> list[Action]:
     acknowledges = _ACK in message.happened and bool(message.alert.get("ack"))
     # Opening is idempotent, but a recovery or an acknowledgement must not reopen an alert that was closed there.
     opens = state_of(message) > 0 and not (acknowledges and message.happened == (_ACK,))
-    wanted: dict[Action, bool] = {"open": opens, "acknowledge": acknowledges}
+    opening: Action = "reopen" if _ends_acknowledgement(message) else "open"
+    wanted: dict[Action, bool] = {opening: opens, "acknowledge": acknowledges}
     return [action for action, is_wanted in wanted.items() if is_wanted]
+
+
+def _ends_acknowledgement(message: Message) -> bool:
+    """Whether a page must reach people who have acknowledged the alert: the problem is worse, or its mute has ended."""
+    if not is_page(message):
+        return False
+    occasion = message.context.occasion
+    if message.alert.get("ack"):
+        # The alarm's own acknowledgement still holds, but it does not cover a follower that is new or worse.
+        return occasion in ("new_followers", "worse")
+    return got_worse(message) or occasion == "resumed" or bool(message.context.resumed_after)

@@ -50,9 +50,8 @@ def deliver(message: Message, settings: JsmSettings) -> Receipt:
 
 
 def _act(message: Message, settings: JsmSettings, action: Action) -> Receipt:
-    if action != "open":
-        note = {"source": _SOURCE, "note": _escape(subject_of(message))}
-        return _call(settings, "POST", _alert_path(message, action), note).receipt
+    if action in ("acknowledge", "close"):
+        return _change_status(message, settings, action)
 
     created = _call(settings, "POST", "", _alert(message))
     receipt = created.receipt
@@ -61,9 +60,28 @@ def _act(message: Message, settings: JsmSettings, action: Action) -> Receipt:
     is_critical_page = state_of(message) == CRITICAL and is_page(message)
     if is_critical_page or got_worse(message):
         receipt += f"; {_set_priority(message, settings)}"
+    # JSM's own escalation goes on unless the alert is acknowledged, so even a summary of new alerts can undo that.
+    if action == "reopen" or message.context.occasion in ("new_alerts", "new_followers"):
+        receipt += f"; {_unacknowledge(message, settings)}"
     if is_page(message) or message.is_test:
         _require_not_discarded(str(created.at("requestId")), settings)
     return receipt
+
+
+def _change_status(message: Message, settings: JsmSettings, operation: str) -> Receipt:
+    note = {"source": _SOURCE, "note": _escape(subject_of(message))}
+    return _call(settings, "POST", _alert_path(message, operation), note).receipt
+
+
+def _unacknowledge(message: Message, settings: JsmSettings) -> Receipt:
+    try:
+        _change_status(message, settings, "unacknowledge")
+    except DeliveryError as error:
+        if error.again:
+            raise
+        # The alert is most likely not acknowledged, so a key without this right must not fail the page.
+        return f"not unacknowledged: {error}"
+    return "unacknowledged"
 
 
 def _require_not_discarded(request_id: str, settings: JsmSettings) -> None:

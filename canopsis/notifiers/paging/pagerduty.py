@@ -43,6 +43,11 @@ def deliver(message: Message, settings: PagerDutySettings) -> Receipt:
 
 
 def _enqueue(message: Message, settings: PagerDutySettings, action: Action) -> Receipt:
+    if action == "reopen":
+        # The Events API cannot undo an acknowledgement, but it starts a new incident for a key that was resolved.
+        _enqueue(message, settings, "close")
+        return _enqueue(message, settings, "open")
+
     event: dict[str, Any] = {
         "routing_key": settings.key,
         "event_action": _ACTIONS[action],

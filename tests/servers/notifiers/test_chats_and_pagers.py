@@ -240,7 +240,40 @@ def test_urgency_follows_the_worst_state_of_a_group_and_a_test_alert_is_closed(k
 def test_a_warning_that_turns_critical_raises_the_urgency_of_its_alert(kind, service, urgency, happened):
     send(kind, message(state=1), service.settings())
     send(kind, message(happened, state=2), service.settings())
-    assert service.alerts == [["a1", "open", urgency]]
+    assert service.live_alerts == [["a1", "open", urgency]]
+
+
+def page_for(occasion, happened="reminder", **alarm):
+    return replace(message(happened, **alarm), context=MessageContext(occasion=occasion))
+
+
+@of(*PAGERS)
+@pytest.mark.parametrize(
+    ("sent", "status"),
+    [
+        pytest.param(page_for("worse", "stateinc"), "open", id="worse"),
+        pytest.param(page_for("resumed"), "open", id="a mute has ended"),
+        pytest.param(page_for("new_followers", ack=ACK), "open", id="a follower joins an acknowledged cause"),
+        pytest.param(page_for("reminder"), "acknowledged", id="reminder"),
+        pytest.param(page_for("escalation", "escalation"), "acknowledged", id="next step"),
+        pytest.param(message("stateinc", ack=ACK), "acknowledged", id="acknowledged until it is OK"),
+    ],
+)
+def test_only_new_evidence_ends_an_acknowledgement_in_the_paging_service(kind, service, sent, status):
+    send(kind, message(state=1), service.settings())
+    service.act("a1", "acknowledged")
+    send(kind, sent, service.settings())
+    assert [alert[:2] for alert in service.live_alerts] == [["a1", status]]
+
+
+@of("jsm")
+def test_a_new_alert_ends_an_acknowledgement_in_jsm_if_the_key_may_do_that(kind, service):
+    send(kind, message(state=1), service.settings())
+    service.act("a1", "acknowledged")
+    service.script = [None, ScriptedResponse(403)]
+    assert "not unacknowledged: 403" in send(kind, page_for("new_alerts", state=1), service.settings())
+    send(kind, page_for("new_alerts", state=1), service.settings())
+    assert service.alerts == [["a1", "open", "P3"]]
 
 
 @of("jsm")
