@@ -13,6 +13,13 @@ from canopsis.ops import free_disk
 from canopsis.ops.prefix import Prefix
 
 MEMINFO = Path("/proc/meminfo")
+CGROUP = Path("/sys/fs/cgroup")
+
+_CGROUP_FILES = (
+    ("memory.max", "memory.current", "memory.stat"),
+    ("memory/memory.limit_in_bytes", "memory/memory.usage_in_bytes", "memory/memory.stat"),
+)
+"""The files with a container's memory limit, usage and statistics, in cgroup v2 and in v1."""
 
 _DISK_RESERVE = 500_000_000
 """RabbitMQ blocks publishers when free disk space falls to this many bytes, by default."""
@@ -21,6 +28,7 @@ _MEMORY_RESERVE = 0.05
 """The fraction of memory that must stay available. Below it, a host swaps or kills processes."""
 
 _KILOBYTES = re.compile(r"^(MemTotal|MemAvailable):\s+(\d+)", re.MULTILINE)
+_FILE_CACHE = re.compile(r"^(?:in)?active_file (\d+)", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +49,23 @@ def read(prefix: Prefix, status: Mapping[str, Any] | None) -> list[Gauge]:
 def _memory() -> Iterator[Gauge]:
     try:
         sizes = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
-        yield Gauge("memory", "", sizes["MemAvailable"] - int(sizes["MemTotal"] * _MEMORY_RESERVE))
+        limits = [(sizes["MemTotal"], sizes["MemAvailable"]), *_container_memory()]
     except (OSError, KeyError):
         return  # A sandbox may hide /proc/meminfo.
+    yield Gauge("memory", "", min(available - int(total * _MEMORY_RESERVE) for total, available in limits))
+
+
+def _container_memory() -> Iterator[tuple[int, int]]:
+    """Yield the total and the available bytes of this container, if it has a limit."""
+    for names in _CGROUP_FILES:
+        try:
+            limit, usage, statistics = ((CGROUP / name).read_text().strip() for name in names)
+        except OSError:
+            continue
+        if limit.isdecimal():
+            # The usage includes the file cache, which the kernel frees before it kills a process.
+            file_cache = sum(map(int, _FILE_CACHE.findall(statistics)))
+            yield int(limit), int(limit) - int(usage) + file_cache
 
 
 def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:

@@ -35,6 +35,7 @@ def disk(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
     (tmp_path / "meminfo").write_text("MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:  550 kB\n")
     monkeypatch.setattr(gauges, "MEMINFO", tmp_path / "meminfo")
+    monkeypatch.setattr(gauges, "CGROUP", tmp_path)
     api.answer([SITE])
     return found
 
@@ -57,6 +58,24 @@ def test_disk_memory_and_queue_headroom_are_measured(prefix):
         ("memory", "", 500 * 1024),
         ("queue", "", 99_993),
     ]
+
+
+@pytest.mark.usefixtures("disk")
+@pytest.mark.parametrize(
+    ("limit_file", "usage_file", "limit", "room"),
+    [
+        ("memory.max", "memory.current", 200_000, 40_000),
+        ("memory.max", "memory.current", "max", 500 * 1024),
+        ("memory/memory.limit_in_bytes", "memory/memory.usage_in_bytes", 200_000, 40_000),
+        ("memory/memory.limit_in_bytes", "memory/memory.usage_in_bytes", 2**63 - 4096, 500 * 1024),
+    ],
+)
+def test_memory_runs_out_at_the_limit_of_a_container(prefix, tmp_path, limit_file, usage_file, limit, room):
+    (tmp_path / "memory").mkdir()
+    (tmp_path / limit_file).write_text(f"{limit}\n")
+    (tmp_path / usage_file).write_text("180000\n")
+    (tmp_path / usage_file).with_name("memory.stat").write_text("anon 1\ninactive_file 20000\nactive_file 10000\n")
+    assert [gauge.room for gauge in gauges.read(prefix, SITE) if gauge.kind == "memory"] == [room]
 
 
 def test_a_database_outside_the_prefix_is_measured(prefix, tmp_path):
