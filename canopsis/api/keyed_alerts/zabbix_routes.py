@@ -74,14 +74,14 @@ def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw
     for server in {change.server for change in changes}:
         alerts, own = KeyedAlerts(call, CONNECTOR, server), [change for change in changes if change.server == server]
         alerts.load(alerts.id_of(change.event.problem_id) for change in own)
-        ended_at = {change.event.problem_id: change.event.clock for change in own if not change.event.value}
         for change in own:
             event = change.event
             if change.action:
                 fields = {"author": change.author, "output": change.comment, FROM_SOURCE: True}
                 alerts.act(alerts.id_of(change.event.problem_id), change.action, **fields)
-            elif event.value and 0 < event.clock <= (stop := ended_at.get(event.problem_id, 0)):
-                alerts.add_past(alerts.id_of(event.problem_id), zabbix.check_of(event), start=event.clock, stop=stop)
+            elif event.value and 0 < event.clock <= event.r_clock:
+                check = zabbix.check_of(event)
+                alerts.add_past(alerts.id_of(event.problem_id), check, start=event.clock, stop=event.r_clock)
             else:
                 _apply(alerts, event)
         events += alerts.store()[0]

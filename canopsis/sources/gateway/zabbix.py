@@ -52,7 +52,8 @@ def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixStat
     recent = _recent_problem_ids(api, before.last_event)
     problems = {problem["eventid"]: problem for problem in api.call("problem.get", _OPEN_PROBLEMS)}
     recoveries = _recoveries(api, (before.problems.keys() | recent) - problems.keys())
-    missed = {} if before.last_event is None else _missed_problems(api, recoveries.keys() - before.problems.keys())
+    unseen = {key: recovery for key, recovery in recoveries.items() if key not in before.problems}
+    missed = {} if before.last_event is None else _missed_problems(api, unseen)
     # The state of 1.1.0 has no severities.
     last_severities = {key: problems[key]["severity"] for key in problems.keys() & before.problems} | before.severities
     changed = [problem for key, problem in problems.items() if problem["severity"] != last_severities.get(key)]
@@ -106,11 +107,17 @@ def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]
     }
 
 
-def _missed_problems(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]:
-    """Return the events of problems that began and ended between two polls, by id."""
-    query = {"output": _OPEN_PROBLEMS["output"], "selectTags": ["tag", "value"], "eventids": sorted(problem_ids)}
-    problems = api.call("event.get", query) if problem_ids else ()
-    return {event["eventid"]: event for event in _problem_events(api, problems)}
+def _missed_problems(api: ZabbixApi, recoveries: Mapping[str, Json]) -> dict[str, Json]:
+    """Return the events of problems that began and ended between two polls, by id.
+
+    Each has the time of its recovery, which may reach the site only in the next batch.
+    """
+    query = {"output": _OPEN_PROBLEMS["output"], "selectTags": ["tag", "value"], "eventids": sorted(recoveries)}
+    problems = api.call("event.get", query) if recoveries else ()
+    return {
+        event["eventid"]: {**event, "r_clock": recoveries[event["eventid"]]["clock"]}
+        for event in _problem_events(api, problems)
+    }
 
 
 def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json]:

@@ -26,12 +26,16 @@ class _Tag(msgspec.Struct):
 
 
 class ZabbixEvent(msgspec.Struct, kw_only=True):
-    """A problem (``value`` 1), or the recovery of the problem ``p_eventid``. A recovery has none of the details."""
+    """A problem (``value`` 1), or the recovery of the problem ``p_eventid``. A recovery has none of the details.
+
+    The gateway sets ``r_clock``, the time of the recovery, on a problem that had ended before it was polled.
+    """
 
     eventid: int
     value: int
     p_eventid: int = 0
     clock: int = 0
+    r_clock: int = 0
     name: str = ""
     severity: int = 0
     hosts: list[_Host] = []

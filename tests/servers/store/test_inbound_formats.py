@@ -355,10 +355,12 @@ def test_polled_and_pushed_zabbix_problems_update_the_same_alarm(site):
     assert site.states() == {"db1/Log error": 0}
 
 
-def test_a_polled_zabbix_problem_that_has_already_ended_counts_once_with_its_own_times(site):
+@pytest.mark.parametrize("batch_size", [1, 2])
+def test_a_polled_zabbix_problem_that_has_already_ended_counts_once_with_its_own_times(site, batch_size):
     start, stop = int(site.now) - 1500, int(site.now) - 300
-    for _ in range(2):
-        polled(site, {"event": problem(1) | {"clock": start}}, {"event": recovery(1) | {"clock": stop}})
+    changes = [{"event": problem(1) | {"clock": start, "r_clock": stop}}, {"event": recovery(1) | {"clock": stop}}] * 2
+    for first in range(0, len(changes), batch_size):
+        polled(site, *changes[first : first + batch_size])
     [alarm] = site.alarms("db1/Log error")
     assert [step["t"] for step in alarm["steps"] if step["type"] in ("stateinc", "statedec")] == [start, stop]
 

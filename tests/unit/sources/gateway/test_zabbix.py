@@ -71,6 +71,7 @@ def test_problem_that_ended_between_two_polls_is_sent_with_its_times(zabbix):
     messages, zabbix.state = poll(zabbix, zabbix.state)
     sent = [(describe(message), message["event"]["clock"]) for message in messages]
     assert (sent, zabbix.changes()) == ([("problem 2 in Linux", "1"), ("recovery 2", "600")], [])
+    assert messages[0]["event"]["r_clock"] == "600"
 
 
 def test_a_change_of_severity_sends_the_problem_again_without_its_old_acknowledgement(zabbix):
