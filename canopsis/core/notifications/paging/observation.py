@@ -8,6 +8,7 @@ from canopsis.core.event_types.regroup import LEAVE
 from canopsis.core.notifications.paging import holds, past_problems
 from canopsis.core.notifications.paging.delayed_checks import measure_delayed_failures
 from canopsis.core.notifications.paging.notice import (
+    RECOVERY_TIME,
     Notice,
     Progress,
     notified_destinations,
@@ -30,8 +31,10 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
         if rule.act.mode is Mode.PAGING:
             notice.signature = rule.act.signature
             measure_delayed_failures(notice, rule, situation)
-            has_come_due = not was_due_before or notice.began_at != began_before
-            _note_owed_page(notice, rule, has_come_due=has_come_due, now=situation.now)
+            is_new_problem = notice.began_at != began_before
+            if is_new_problem:
+                notice.owed_until = 0.0
+            _note_owed_page(notice, rule, has_come_due=is_new_problem or not was_due_before, now=situation.now)
         past_problems.note_if_reported(notice, situation)
     if of_causes := [*situation.cause_notices, *situation.last_cause_notices]:
         notified = notified_destinations([*situation.notices, *of_causes])
@@ -45,13 +48,19 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
 
 
 def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, now: float) -> None:
-    """Let a first page that fell due within the rule's hours go out after them, if Canopsis itself was late."""
+    """Let a first page that fell due within the rule's hours go out after them, if Canopsis held it back."""
     # The page may have been waiting for its cause when the sender stopped.
     has_missed_timer = notice.wake_at is not None and notice.wake_at <= notice.owed_until < now
+    is_late = notice.was_due and (has_come_due or has_missed_timer)
     has_begun = any(run.started_at >= notice.began_at for run in notice.runs)
-    if not notice.was_due or has_begun:
+    due_at = (notice.since or 0.0) + rule.act.after
+    repair_ends_at = notice.held_for_repair_until(due_at)
+    if has_begun or notice.unmuted_at is None:
         notice.owed_until = 0.0
-    elif (has_come_due or has_missed_timer) and not notice.under and not rule.is_active(now + MAX_CAUSE_WAIT):
+    elif notice.is_failing and due_at <= now < repair_ends_at and rule.is_active(due_at):
+        # The repair may help only for a few minutes.
+        notice.owed_until = repair_ends_at + RECOVERY_TIME
+    elif is_late and not notice.under and not rule.is_active(now + MAX_CAUSE_WAIT):
         notice.owed_until = now + MAX_CAUSE_WAIT
 
 

@@ -14,7 +14,7 @@ from canopsis.core.notifications.verdicts import Verdict
 
 _CARRIED_OVER = (
     *("armed", "began_at", "since", "break_at", "observed_at", "matched_state", "worst_state", "waited"),
-    *("is_reported", "announced", "progress", "alerts", "delayed", "delayed_seconds", "matched_texts"),
+    *("is_reported", "announced", "progress", "alerts", "delayed", "delayed_seconds", "matched_texts", "owed_until"),
 )
 _CARRIED_OVER_WITH_RECIPIENTS = ("was_due", "runs", "addresses", "owners", "last_state", "on_call")
 
