@@ -695,3 +695,18 @@ def test_a_follower_keeps_its_step_when_its_cause_joins_another_group_during_a_r
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_a_follower_that_falls_due_between_the_repairs_of_two_causes_is_reported():
+    assert_guarantee_holds(
+        Report(at("03:51:59.6"), "sw1-h1", CRITICAL),
+        Report(at("03:52:03.5"), "sw1", CRITICAL),
+        Repair(at("03:52:03.5"), "sw1", at("03:55:03.5"), "refused", at("03:52:06.5")),
+        Report(at("03:52:07.4"), "core", CRITICAL),
+        Repair(at("03:52:07.4"), "core", at("03:53:07.4"), "succeeded", at("04:02:07.4")),
+        Report(at("03:52:41.7"), "sw1-h1", OK),
+        Report(at("03:52:43.6"), "core", OK),
+        Report(at("03:53:01.7"), "sw1", OK),
+        rules=(Rule("rule1", to=("alarm:team",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )

@@ -10,6 +10,7 @@ from typing import Protocol
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, UnnotifiedMark
+from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging import holds, ladders, manual_pages, past_problems
 from canopsis.core.notifications.paging.changes import AlarmChange
@@ -435,7 +436,7 @@ class _Round:
 
         # 1. How long has each problem lasted?
         for notice in notices:
-            self._update_repair(notice, alarm, repaired=situation.cause or alarm)
+            self._update_repair(notice, situation)
             observe_alarm(notice, self._rules.get(notice.rule), situation)
 
         # 2 and 3. Which problems are due, and who is responsible for them?
@@ -479,17 +480,18 @@ class _Round:
         # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
         return [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
 
-    def _update_repair(self, notice: Notice, alarm: Alarm, *, repaired: Alarm) -> None:
+    def _update_repair(self, notice: Notice, situation: Situation) -> None:
         """Let the repair of an alarm or its cause delay only a new problem, so that it adds to no earlier wait."""
         if notice.repair is None and not self._repairs:
             return
+        alarm, repaired = situation.alarm, situation.cause or situation.alarm
         rule = self._rules.get(notice.rule)
         has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
-        joined_at = 0.0 if alarm.cause is None else alarm.cause.since
+        joined_at = max((change.at for change in situation.changes if JOIN in change.words), default=0.0)
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
             notice.repair = None
         elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < joined_at:
-            notice.repair = None  # It fell due before it joined its cause, while the sender was down.
+            notice.repair = None  # It fell due before it joined this cause.
         elif self._repairs is not None:
             notice.repair = repair = self._repairs.get(repaired.id)
             if repair is not None:
