@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -42,6 +44,17 @@ def written(folder: Path, hosts: int, **variables: Any) -> Path:
 def test_the_sample_inventories_pass_preflight(filters, name):
     groups, hostvars = read(ROOT / "inventories" / name)
     assert groups["canopsis"]
+    assert filters["canopsis_inventory_findings"](groups, hostvars, False) == []
+
+
+def test_the_inventory_of_the_production_guide_passes_preflight(filters, tmp_path):
+    hosts, variables, _ = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/production.md").read_text(), re.DOTALL)
+    folder = shutil.copytree(ROOT / "inventories" / "small", tmp_path / "mysite")
+    (folder / "hosts.yml").write_text(hosts)
+    with (folder / "group_vars/canopsis/main.yml").open("a") as file:
+        file.write(variables)
+    groups, hostvars = read(folder)
+    assert groups["loadbalancer"] == groups["canopsis"]
     assert filters["canopsis_inventory_findings"](groups, hostvars, False) == []
 
 
