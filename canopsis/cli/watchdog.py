@@ -34,7 +34,7 @@ canopsis watchdog pause 2h --reason restore  report and restart nothing for a wh
 canopsis watchdog resume
 """
 
-_NO_FALLBACK = "this host knows no fallback recipients. Set them under On call > Notification settings, and wait 10 s"
+_NO_FALLBACK = "this host knows no fallback recipients. Set them under On call > Configure, and wait 10 s"
 
 
 @command
