@@ -182,3 +182,32 @@ def test_a_problem_that_a_repair_ended_only_briefly_is_paged_after_the_hours_in_
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 43200)),
     )
+
+
+def test_a_page_that_a_repair_held_within_the_hours_is_sent_after_a_restart_outside_them():
+    assert_guarantee_holds(
+        Report(at("17:52:51.5"), "sw1-h0/sql", CRITICAL),
+        Repair(at("17:52:51.5"), "sw1-h0/sql", at("17:58:51.5"), "refused", at("18:02:51.5")),
+        Report(at("17:58:02.3"), "sw1-h0/sql", OK),
+        Restart(at("18:00:17"), at("18:11:07")),
+        Report(at("18:00:43.2"), "sw1-h0/sql", CRITICAL),
+        SaveRule(at("18:00:57.2"), Rule("rule1", to=("ops-chat",), after=30, escalate=(Step(600, ("rota:ops",)),))),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                states=(CRITICAL, UNKNOWN),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("08:00:00"), at("18:00:00")),
+            ),
+            Rule(
+                "rule1",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                after=30,
+                escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 43200)),
+    )

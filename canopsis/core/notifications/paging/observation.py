@@ -34,7 +34,7 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
             is_new_problem = notice.began_at != began_before
             if is_new_problem:
                 notice.owed_until = 0.0
-            _note_owed_page(notice, rule, has_come_due=is_new_problem or not was_due_before, now=situation.now)
+            _note_owed_page(notice, rule, has_come_due=is_new_problem or not was_due_before, situation=situation)
         past_problems.note_if_reported(notice, situation)
     if of_causes := [*situation.cause_notices, *situation.last_cause_notices]:
         notified = notified_destinations([*situation.notices, *of_causes])
@@ -47,11 +47,12 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
             tracked.was_due = tracked.was_due and notice.was_due
 
 
-def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, now: float) -> None:
+def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, situation: Situation) -> None:
     """Let a first page that fell due within the rule's hours go out after them, if Canopsis held it back."""
-    # The page may have been waiting for its cause when the sender stopped.
-    has_missed_timer = notice.wake_at is not None and notice.wake_at <= notice.owed_until < now
-    is_late = notice.was_due and (has_come_due or has_missed_timer)
+    now = situation.now
+    # The sender may have stopped while the page was still owed.
+    first_input_at = min([notice.wake_at or inf, *(change.at for change in situation.changes)])
+    is_late = (notice.was_due and has_come_due) or first_input_at <= notice.owed_until < now
     has_begun = any(run.started_at >= notice.began_at for run in notice.runs)
     due_at = (notice.since or 0.0) + rule.act.after
     repair_ends_at = notice.held_for_repair_until(due_at)
