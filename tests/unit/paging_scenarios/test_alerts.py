@@ -2081,3 +2081,25 @@ def test_an_alert_that_was_set_to_warning_and_cancelled_is_paged_as_critical_in_
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 14400)),
     )
+
+
+def test_an_undelivered_alert_is_paged_again_after_a_window_during_its_break():
+    assert_guarantee_holds(
+        Report(
+            at("07:30:45"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            team="dba",
+            started=at("07:30:45"),
+        ),
+        Outage(at("07:30:47"), at("09:38:26"), "alice-phone", rejects=True),
+        Act(at("07:34:17"), "sw1-h1/app0", "cancel", on_cause=True),
+        Report(at("07:44:31"), "sw1-h1/app0", WARNING, key="alert1"),
+        Report(at("07:48:43"), "sw1-h1/app0", OK, key="alert1"),
+        Window(at("07:49:11"), at("07:53:17"), "sw1-h1"),
+        Report(at("07:53:29"), "sw1-h1/app0", WARNING, key="alert1"),
+        rules=(Rule("rule2", to=("alarm:team", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )

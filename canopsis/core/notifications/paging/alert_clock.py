@@ -74,8 +74,9 @@ class AlertClocks:
         alerts = firing_alerts(alarm) if alarm.open else []
         self._observe_all([self._match(alert) for alert in alerts], at=now, is_complete=True)
         for tracked in notice.alerts if alarm.maintenance is not None else ():
-            if tracked.is_reported and (tracked.break_at or now) < alarm.maintenance_since:
-                tracked.was_due = False  # A window has begun during its break, so its return needs a page.
+            if tracked.mute is None and (tracked.break_at or now) < alarm.maintenance_since:
+                # A window has begun during its break, so its return needs a page.
+                tracked.mute, tracked.muted_at = holds.check_maintenance(self._situation.alert), now
         # The entity's next alarm takes over the alerts that had only just ended when it opened. Compare with that time,
         # because it can be long ago if the sender was down.
         needed_at = self._situation.next_alarm_at or now
