@@ -2103,3 +2103,21 @@ def test_an_undelivered_alert_is_paged_again_after_a_window_during_its_break():
         rules=(Rule("rule2", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_a_check_that_ends_just_before_the_first_page_about_another_alert_is_named_in_it():
+    assert_guarantee_holds(
+        Report(at("11:47:16.3"), "sw1-h1/app0", WARNING),
+        Repair(at("11:47:16.3"), "sw1-h1/app0", at("11:48:16.3"), "refused", at("11:47:56.3")),
+        Report(
+            at("11:47:37.5"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Report(at("11:47:57.9"), "sw1-h1/app0", OK),
+        rules=(Rule("rule0", to=("rota:ops",), after=30, ack_timeout=1200),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )

@@ -161,6 +161,7 @@ class AlertClocks:
             id=match.id,
             team=team,
             since=notice.since or 0.0,
+            news_at=notice.began_at,
             occurrence=match.occurrence,
             worst_state=match.state,
             urgency=match.urgency,
