@@ -710,3 +710,35 @@ def test_a_follower_that_falls_due_between_the_repairs_of_two_causes_is_reported
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
     )
+
+
+def test_an_ended_alert_of_an_acknowledged_follower_is_reported_as_past():
+    assert_guarantee_holds(
+        Outage(at("01:51:28"), at("02:59:00"), "boss-phone", rejects=True),
+        Outage(at("01:51:28"), at("02:59:00"), "ops-chat", rejects=True),
+        Outage(at("01:51:28"), at("02:59:00"), "web-chat", rejects=True),
+        Report(at("02:01:28"), "sw2-h0", CRITICAL),
+        Report(
+            at("02:05:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("02:07:44"), "sw2-h0/app0", "ack"),
+        Report(
+            at("02:10:37"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("02:10:37"),
+            expires=at("02:15:17"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )

@@ -15,7 +15,7 @@ from msgspec import structs
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, STATE_WORDS
-from canopsis.core.notifications.messages.context import CAME_BACK_AFTER, MessageContext, Occasion
+from canopsis.core.notifications.messages.context import CAME_BACK_AFTER, MessageContext, Occasion, PastProblem
 from canopsis.core.notifications.messages.wording import MAX_NAMED
 from canopsis.core.notifications.paging.alert_problems import name_alerts
 from canopsis.core.notifications.paging.notice import (
@@ -451,7 +451,13 @@ class Escalator:
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
-        return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
+        context = name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
+        if self._situation.is_paged_through_cause and not context.alerts and not recipient.has_received:
+            # A follower has no pages of its own, so alerts that have ended are reported as past.
+            ended = [tracked for tracked in self.notice.alerts if tracked.id in alert_ids]
+            worst = max(ended, key=lambda tracked: WEIGHTS[tracked.worst_state])
+            context = structs.replace(context, past=PastProblem(worst.worst_state, worst.observed_at - worst.since))
+        return context
 
     def _forget_unreported_states(self, page: Page | None) -> None:
         """Reset the worst state of the alerts that a new page names. ``page`` is its recipient's previous page."""

@@ -150,7 +150,7 @@ class _LadderSender:
         is_past = ladder.context.past is not None
         awaits_response = not is_past and recipient.is_current and any(run.escalates for run in runs)
         # For an acknowledged or a past problem, one delivered message is enough.
-        awaits_delivery = not ladder.is_delivered and (notice.past is not None if is_past else bool(runs))
+        awaits_delivery = not ladder.is_delivered and (bool(runs) or (is_past and notice.past is not None))
         if not awaits_response and not awaits_delivery:
             return
         if not is_past:

@@ -69,6 +69,10 @@ class Situation:
     def is_flapping(self) -> bool:
         return self.alarm.unstable is not None and self.alarm.unstable.status == FLAPPING
 
+    @property
+    def is_paged_through_cause(self) -> bool:
+        return self.alarm.cause is not None and not self.is_independent
+
     def joined_at(self, notice: Notice) -> float:
         """Return when the alarm was grouped under its root cause or, if later, began to fail. 0 if ungrouped."""
         cause = self.alarm.cause

@@ -126,7 +126,7 @@ class _Transition:
         # Escalations that owe only one page continue even while the alarm's other escalations are held.
         single_runs = [run for run in notice.runs if SINGLE_PAGE in (run.owners or ())]
         notice.runs = [run for run in notice.runs if SINGLE_PAGE not in (run.owners or ())]
-        if self._is_paged_through_cause():
+        if self._rule.act.mode is Mode.PAGING and self._situation.is_paged_through_cause:
             self._follow_cause()
             escalators = []
         else:
@@ -180,14 +180,9 @@ class _Transition:
     def _is_concerned(self) -> bool:
         return self._notice.armed or bool(self._followers) or bool(self._notice.recipients)
 
-    def _is_paged_through_cause(self) -> bool:
-        if self._rule.act.mode is not Mode.PAGING or self._alarm.cause is None:
-            return False
-        return not self._situation.is_independent
-
     def _follow_cause(self) -> None:
         notice, alarm = self._notice, self._alarm
-        assert alarm.cause is not None  # noqa: S101 - checked by _is_paged_through_cause
+        assert alarm.cause is not None  # noqa: S101 - checked by is_paged_through_cause
         notice.progress = Progress.furthest([notice.progress, *(run.progress for run in notice.runs)])
         notice.end_runs(notice.runs)
 
