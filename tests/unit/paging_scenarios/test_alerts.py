@@ -2121,3 +2121,37 @@ def test_a_check_that_ends_just_before_the_first_page_about_another_alert_is_nam
         rules=(Rule("rule0", to=("rota:ops",), after=30, ack_timeout=1200),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )
+
+
+def test_an_alarm_is_marked_when_the_summary_to_the_fallback_is_not_delivered():
+    assert_guarantee_holds(
+        Report(
+            at("03:38:56"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert8",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("03:39:30"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("03:39:39"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Outage(at("03:39:49"), at("03:47:14"), "boss-phone", rejects=False),
+        rules=(Rule("rule0", to=("rota:ops",)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice",), 14400, hours=(at("06:00:00"), at("22:00:00"))), Rota("dba", ("dave",), 7200)),
+        fallback=("contact:boss",),
+    )

@@ -138,13 +138,13 @@ class Escalator:
         if self.run.used_fallback and self.reach is not Reach.REACHED:
             fallback = self._resolve(self._situation.directory.fallback)
             if self._reach_of(fallback.counting) is Reach.REACHED:
-                self.reach = Reach.REACHED
                 self.notice.wake_by(fallback.valid_until)
                 audiences.append(fallback)
                 for destination in fallback.destinations.values():
                     occasion = self._occasion_for(destination, step=0)
                     if occasion is not None and occasion in ("stayed_down", "new_alerts", "worse"):
                         self._page(destination, fallback, occasion=occasion)
+                self.reach = self._reach_of(fallback.counting)
 
         if self.run.escalates:
             self._send_reminders(audiences)
