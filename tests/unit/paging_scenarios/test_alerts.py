@@ -2155,3 +2155,66 @@ def test_an_alarm_is_marked_when_the_summary_to_the_fallback_is_not_delivered():
         rotas=(Rota("ops", ("alice",), 14400, hours=(at("06:00:00"), at("22:00:00"))), Rota("dba", ("dave",), 7200)),
         fallback=("contact:boss",),
     )
+
+
+def test_an_alert_that_returns_after_the_hours_is_named_to_the_steps_that_it_had_left():
+    assert_guarantee_holds(
+        Report(
+            at("10:41:15"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:48:08"),
+            "sw1-h2/app0",
+            OK,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:49:25.3"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert58",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("10:49:56"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:50:22"),
+            "sw1-h2/app0",
+            OK,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("10:54:40"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule0",
+                to=("ops-chat",),
+                after=120,
+                escalate=(Step(300, ("rota:ops",)),),
+                hours=(at("01:00:00"), at("10:44:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )

@@ -269,7 +269,7 @@ class AlertClocks:
         if is_new_problem:
             tracked.was_due = tracked.needs_report
             tracked.since, tracked.joined_at = at - self._inherited_seconds(match, tracked.team, at), at
-            tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
+            tracked.worst_state, tracked.urgency, tracked.paged, tracked.progress = 0, 0, (), None
         else:
             tracked.since += max(0.0, paused_for)
             if tracked.was_due and tracked.mute is None:

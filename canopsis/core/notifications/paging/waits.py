@@ -34,6 +34,9 @@ MAX_EXTRA_CAUSE_WAIT = 60.0
 MAX_CAUSE_WAIT = 300.0
 """Seconds for which a problem that is due waits for its cause and for grouping, whatever these do meanwhile."""
 
+MAX_TOTAL_WAIT = 600.0
+"""The guarantee's limit, in seconds, for all the waits of one problem together."""
+
 
 class Waits:
     """Each ``find`` method returns the first reason not to page now, or None."""
@@ -157,11 +160,12 @@ class Waits:
                 recipient.page.severity < notice.severity for recipient in notice.recipients if recipient.page
             )
             return is_worse and rule.act.reports_worse and rule.is_active(notice.worsened_at)
-        return any(
-            not tracked.is_reported and rule.is_active(max(tracked.changed_at, tracked.since + self._evaluation.after))
-            for tracked in self._alerts.find_due()
-            if paged_at < tracked.news_at
-        )
+        for tracked in (tracked for tracked in self._alerts.find_due() if paged_at < tracked.news_at):
+            has_steps_left = tracked.progress is not None and tracked.progress.step + 1 < len(rule.act.steps)
+            fell_due_at = max(tracked.changed_at, tracked.since + self._evaluation.after)
+            if has_steps_left or (not tracked.is_reported and rule.is_active(fell_due_at)):
+                return True
+        return False
 
     def _wait_for_cause(self) -> Verdict | None:
         """Return a reason to delay the first page about the alarms grouped under this root cause, or None.
