@@ -9,6 +9,7 @@ from tests.paging_simulator.scenario import (
     DisableUser,
     Host,
     Outage,
+    PageByHand,
     Repair,
     Report,
     Restart,
@@ -210,4 +211,38 @@ def test_a_page_that_a_repair_held_within_the_hours_is_sent_after_a_restart_outs
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 43200)),
+    )
+
+
+def test_a_repair_that_spans_the_start_of_the_hours_and_of_a_shift_does_not_delay_the_next_step():
+    assert_guarantee_holds(
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "succeeded", at("08:00:45")),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("07:59:00"), at("23:00:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )
+
+
+def test_a_page_by_hand_that_ends_the_wait_for_a_repair_does_not_delay_the_next_step():
+    assert_guarantee_holds(
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "succeeded", at("08:00:45")),
+        PageByHand(at("08:00:08.95"), "sw1-h1/sql", to="rota:ops/2"),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
     )

@@ -21,7 +21,7 @@ from canopsis.core.notifications.paging.notice import (
     Problem,
 )
 from canopsis.core.notifications.paging.problem_clock import ends_at
-from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT
+from canopsis.core.notifications.paging.waits import MAX_TOTAL_WAIT
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.verdicts import Verdict
 
@@ -265,15 +265,14 @@ class Escalations:
     def _first_step_at(self, owners: Owners) -> float:
         """Return the time from which a new escalation counts the delay of its next step.
 
-        That is now, unless nobody was on call when the alarm began to wait for its cause or a repair. Without that wait
-        it would have escalated at once, so a shift that has begun since does not start the clock again.
+        That is now, unless its first page has waited, such as for a repair, since a time when nobody was on call.
+        Without that wait it would have escalated at once, so a shift that has begun since does not restart the clock.
         """
-        notice, due_at = self._notice, self._evaluation.due_at
+        notice, due_at, hours = self._notice, self._evaluation.due_at, self._rule.schedule.at(self._now)
         if due_at is None or notice.recipients:
             return self._now
-        has_waited_for_cause = notice.was_due and due_at < notice.regrouped and self._now <= due_at + MAX_CAUSE_WAIT
-        has_waited = has_waited_for_cause or due_at < notice.held_for_repair_until(due_at)
-        if not has_waited or (notice.unmuted_at or 0.0) > due_at or self._rule.schedule.at(due_at) is None:
+        due_at = max(due_at, notice.unmuted_at or 0.0, 0.0 if hours is None else hours.start)
+        if not due_at <= self._now <= due_at + MAX_TOTAL_WAIT:
             return self._now
         on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
         return self._now if on_call.destinations else due_at
