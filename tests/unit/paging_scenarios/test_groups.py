@@ -742,3 +742,15 @@ def test_an_ended_alert_of_an_acknowledged_follower_is_reported_as_past():
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_a_cause_that_fails_again_while_its_follower_escalates_sends_one_message():
+    assert_guarantee_holds(
+        Report(at("07:42:37"), "sw1-h0", CRITICAL),
+        Report(at("07:42:45"), "sw1-h0/disk", CRITICAL),
+        Report(at("07:56:29"), "sw1-h0", OK),
+        Report(at("08:02:31"), "sw1-h0", CRITICAL),
+        rules=(Rule("rule2", to=("ops-chat",), after=120, escalate=(Step(900, ("rota:ops",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        resolve_delay=900,
+    )

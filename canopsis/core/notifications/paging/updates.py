@@ -152,14 +152,24 @@ class Updater:
         if not (words or takeover) or not self._remember_event(change):
             return
 
-        paged_now = {message.destination for message in self._situation.messages if message.is_page}
+        paged = {message.destination for message in self._situation.messages if message.is_page}
+        paged |= self._find_paged_when_due(change)
         for name, destination in self._subscribers.items():
-            # A page in the same round already shows the present state.
-            own_words = [word for word in words if name not in paged_now or word not in (*STATE_WORDS, FLAPS)]
+            # Their page shows the present state.
+            own_words = [word for word in words if name not in paged or word not in (*STATE_WORDS, FLAPS)]
             if self._must_learn_of_takeover(destination, change):
                 own_words += takeover
             if own_words and (alarm.open or not self._is_unaware(name)):
                 self._send(tuple(own_words), [destination], event_id=change.event_id)
+
+    def _find_paged_when_due(self, change: AlarmChange) -> set[str]:
+        """Return whom a cause's new problem will page, although its followers have started their escalation already."""
+        notice, situation = self._notice, self._situation
+        begins_problem = notice.is_failing and change.at <= notice.began_at
+        if self._rule is None or notice.alerts or not begins_problem or notice.phase is not Phase.NOTIFYING:
+            return set()
+        owners = situation.filter_owners(owners_of(situation.alert), self._rule.act)
+        return {name for run in notice.runs if run.owners == owners for name in run.audience}
 
     def _is_state_of_own_alert(self) -> bool:
         """Whether the alarm has the state of an alert that the rule matches, and whose page is not still to come."""
