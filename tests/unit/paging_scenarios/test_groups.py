@@ -754,3 +754,24 @@ def test_a_cause_that_fails_again_while_its_follower_escalates_sends_one_message
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         resolve_delay=900,
     )
+
+
+def test_an_undelivered_page_goes_on_under_a_cause_that_begins_after_the_hours():
+    assert_guarantee_holds(
+        Outage(at("07:58:10"), at("08:13:55"), "boss-phone", rejects=False),
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Report(at("07:59:08.4"), "sw1-h1", CRITICAL),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("01:00:00"), at("07:59:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

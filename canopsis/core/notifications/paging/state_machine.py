@@ -39,7 +39,7 @@ from canopsis.core.notifications.paging.notice import (
 )
 from canopsis.core.notifications.paging.responsibility import Escalations
 from canopsis.core.notifications.paging.situation import Situation
-from canopsis.core.notifications.paging.waits import Waits
+from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT, Waits
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
 from canopsis.core.notifications.verdicts import Verdict
 
@@ -184,6 +184,9 @@ class _Transition:
         notice, alarm = self._notice, self._alarm
         assert alarm.cause is not None  # noqa: S101 - checked by is_paged_through_cause
         notice.progress = Progress.furthest([notice.progress, *(run.progress for run in notice.runs)])
+        if notice.runs and not notice.is_reported:
+            # Its escalation has reached nobody yet, so the cause must continue it, even outside the rule's hours.
+            notice.owed_until = self._now + MAX_CAUSE_WAIT
         notice.end_runs(notice.runs)
 
         hold = self._waits.find_own_hold()
