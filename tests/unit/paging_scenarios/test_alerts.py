@@ -2218,3 +2218,30 @@ def test_an_alert_that_returns_after_the_hours_is_named_to_the_steps_that_it_had
         ),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
     )
+
+
+def test_a_check_that_ends_a_state_set_by_hand_is_paged_at_once_although_alerts_have_joined():
+    assert_guarantee_holds(
+        Report(at("08:38:35"), "sw2-h0/app0", WARNING),
+        Report(
+            at("08:39:34"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("08:40:10.4"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert56",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+        ),
+        Act(at("08:41:53"), "sw2-h0/app0", "changestate", state=WARNING),
+        Report(at("08:42:15"), "sw2-h0/app0", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )

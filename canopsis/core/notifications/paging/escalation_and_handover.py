@@ -273,7 +273,10 @@ class Escalator:
             return True
         # The page may have been about another alert, which has ended or improved since.
         was_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity or page.at < self.notice.worsened_at
-        return was_milder and page.at < self._news_at and not self._has_alert_joined(page)
+        known_ids = {tracked.id for tracked in self.notice.alerts if tracked.joined_at <= page.at}
+        # The alerts that have joined since the page are left to the summary.
+        known = (problem for problem in self.problems if problem.alert_id in known_ids)
+        return was_milder and any(page.at < problem.news_at for problem in known)
 
     def _has_alert_joined(self, page: Page) -> bool:
         return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
