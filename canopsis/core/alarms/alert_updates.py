@@ -211,9 +211,7 @@ def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
             snoozes[""] = AlertMark(kind="snooze", state=seen, **structs.asdict(alarm.snooze))
         firing = {alert.id for alert in alerts}
         recovered = (alert for alert in firing_alerts(alarm) if alert.id not in firing)
-        snoozes |= {
-            alert.id: _with_state_seen(mark, alarm) for alert in recovered if (mark := alert.find_mark("snooze"))
-        }
+        snoozes |= {alert.id: mark for alert in recovered if (mark := alert.find_mark("snooze"))}
     snoozes = {alert_id: mark for alert_id, mark in snoozes.items() if draft.t < (mark.until or 0.0)}
 
     updated = []
@@ -225,12 +223,6 @@ def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
             updated.append(alert)
     draft.set(recovered_snoozes=[RecoveredSnooze(alert_id, mark) for alert_id, mark in snoozes.items()] or None)
     return updated
-
-
-def _with_state_seen(snooze: AlertMark, alarm: Alarm) -> AlertMark:
-    """Lower a snooze to the state that the alarm showed then, if that was a milder one set by hand."""
-    seen = alarm.mark_states.get("snooze", snooze.state) if alarm.state_lock is not None else snooze.state
-    return structs.replace(snooze, state=min(snooze.state, seen, key=WEIGHTS.__getitem__))
 
 
 def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool:

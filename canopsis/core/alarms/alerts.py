@@ -105,7 +105,10 @@ def _with_mark_of_alarm(alert: Alert, kind: MutingMark, alarm: Alarm) -> Alert:
         return alert
     is_shared = len(alarm.alerts) > 1
     seen = alert.state if is_shared else alarm.mark_states.get(kind, alert.state)
-    if alarm.state_lock is not None:
+    if alarm.state_lock is not None and kind == "snooze":
+        # A snooze also covers the alert's return after OK, but only up to the state that the alarm showed.
+        seen = min(alarm.mark_states.get(kind, seen), alert.state, key=WEIGHTS.__getitem__)
+    elif alarm.state_lock is not None:
         seen = max(seen, alert.state, key=WEIGHTS.__getitem__)  # A state set by hand can be milder than the alert's.
     copy = AlertMark(
         kind=kind,

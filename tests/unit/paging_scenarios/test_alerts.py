@@ -2245,3 +2245,25 @@ def test_a_check_that_ends_a_state_set_by_hand_is_paged_at_once_although_alerts_
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
     )
+
+
+def test_a_snooze_at_a_state_set_by_hand_does_not_cover_a_critical_return_after_a_new_alert():
+    assert_guarantee_holds(
+        Report(at("07:54:39"), "sw1-h1/app0", CRITICAL, key="alert1", team="dba"),
+        Act(at("07:55:13"), "sw1-h1/app0", "changestate", state=WARNING),
+        Act(at("07:59:18"), "sw1-h1/app0", "snooze", on_cause=True, duration=600),
+        Report(
+            at("08:01:19.3"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert56",
+            format="opsgenie",
+            team="web",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+        ),
+        Report(at("08:01:45"), "sw1-h1/app0", OK, key="alert1", team="dba"),
+        Report(at("08:06:21"), "sw1-h1/app0", CRITICAL, key="alert1", team="dba"),
+        Report(at("08:08:02.5"), "sw1-h1/app0", OK, key="alert1", team="dba"),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )
