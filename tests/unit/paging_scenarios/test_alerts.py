@@ -2267,3 +2267,34 @@ def test_a_snooze_at_a_state_set_by_hand_does_not_cover_a_critical_return_after_
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )
+
+
+def test_alerts_that_join_after_an_early_acknowledgement_at_the_source_share_a_summary():
+    assert_guarantee_holds(
+        Report(
+            at("07:43:02"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Repair(at("07:43:02"), "sw1-h0/app0", at("07:44:02"), "runner_dies", at("07:45:32")),
+        SourceAck(at("07:44:04"), "sw1-h0/app0", "alert1", "opsgenie"),
+        Report(at("07:44:46"), "sw1-h0/app0", CRITICAL),
+        Report(
+            at("07:44:56.9"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert55",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        rules=(
+            Rule(
+                "rule2", to=("rota:ops", "ops-chat"), escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+    )

@@ -329,10 +329,8 @@ class Escalator:
         """Whether only new alerts have ended an acknowledgement, soon after a summary of other new alerts."""
         if self._now >= recipient.alerts_named_at + ALERT_SUMMARY_INTERVAL or self._severity > page.severity:
             return False
-        firing = [tracked for tracked in self.notice.alerts if tracked.is_firing]
-        new_ids = {tracked.id for tracked in firing if page.at < tracked.joined_at}
-        was_acknowledged = any(tracked.mute and tracked.mute.reason == "acknowledged" for tracked in firing)
-        return was_acknowledged and all(problem.alert_id in new_ids for problem in self.problems)
+        new_ids = {tracked.id for tracked in self.notice.alerts if tracked.is_firing and page.at < tracked.joined_at}
+        return self._has_acknowledged_alert and all(problem.alert_id in new_ids for problem in self.problems)
 
     def _joins_after_own_page(self, problem: Problem, cause_page: Page) -> bool:
         """Whether an alarm was paged by itself after ``cause_page``, and joins in time for that page to cover it."""
@@ -447,7 +445,11 @@ class Escalator:
         page = recipient.page
         has_keys = any(alert.fingerprint for alert in self._situation.alarm.alerts)
         has_joined = has_keys and page is not None and self._has_alert_joined(page)
-        if has_joined and context.resumed_after == "acknowledged" and len(self._situation.alarm.alerts) > 1:
+        # If the first page was still on its way at the acknowledgement, the escalation does not count as resumed.
+        follows_ack = context.resumed_after == "acknowledged" or (
+            context.occasion == "problem" and self._has_acknowledged_alert
+        )
+        if has_joined and follows_ack and len(self._situation.alarm.alerts) > 1:
             # The alert that ended the acknowledgement is the first to join, so further ones share a summary.
             context = structs.replace(context, occasion="new_alerts")
         if context.occasion == "new_alerts" or (has_joined and context.occasion == "worse"):
@@ -660,6 +662,11 @@ class Escalator:
 
     def _resolve(self, addresses: Sequence[str]) -> Audience:
         return self._situation.directory.audience(addresses, self._owners, self._now)
+
+    @property
+    def _has_acknowledged_alert(self) -> bool:
+        mutes = (tracked.mute for tracked in self.notice.alerts if tracked.is_firing)
+        return any(mute and mute.reason == "acknowledged" for mute in mutes)
 
     @property
     def _next_step_at(self) -> float:
