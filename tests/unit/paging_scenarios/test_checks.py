@@ -246,3 +246,24 @@ def test_a_page_by_hand_that_ends_the_wait_for_a_repair_does_not_delay_the_next_
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_a_failure_after_a_cancelled_alarm_of_a_window_has_closed_is_reported_after_a_restart():
+    assert_guarantee_holds(
+        Window(at("11:58:27"), at("12:29:02"), "sw1-h3"),
+        Report(at("11:59:46"), "sw1-h3/sql", CRITICAL),
+        Act(at("11:59:52"), "sw1-h3/sql", "cancel"),
+        Restart(at("12:54:49"), at("13:02:23")),
+        Report(at("13:00:24"), "sw1-h3/sql", OK),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops", "ops-chat"),
+                after=300,
+                escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",))),
+                repeat=1800,
+                hours=(at("08:00:00"), at("18:00:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1", team="web"),),
+    )

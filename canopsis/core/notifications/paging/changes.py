@@ -40,7 +40,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         words: The change types, such as ``opened`` or ``ack``. Those that must not notify are omitted.
         triggered: The rules with recipients (``to``) that match the alarm and subscribe to one of these types.
         to: The receivers that an operator sends the alarm to manually.
-        state: The alarm's state after the change. None if the record does not come from an event.
+        state: The alarm's state after the change, or 0 if it closed. None if the record does not come from an event.
         at: When the worker applied the change, in seconds since the epoch.
         alone: Whether a person acted on this one alarm, and not on its whole group.
         matching: The rules that page people and whose pattern matches the alarm. None in records of earlier releases.

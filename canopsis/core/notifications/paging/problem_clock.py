@@ -8,12 +8,10 @@ from __future__ import annotations
 
 from math import inf
 
-from msgspec import structs
-
 from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.regroup import JOIN, LEAVE
-from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED
+from canopsis.core.notifications.happenings import PROBLEM_WORDS
 from canopsis.core.notifications.paging import holds
 from canopsis.core.notifications.paging.alert_clock import AlertClocks, differs_only_in_text, is_no_better
 from canopsis.core.notifications.paging.changes import AlarmChange
@@ -34,9 +32,7 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
     severity = notice.severity
     has_alerts = situation.alarm.alerts or notice.alerts or any(change.alerts for change in situation.changes)
     clocks = AlertClocks(notice, rule, situation) if has_alerts and rule.act.mode is Mode.PAGING else None
-    # A cancelled alarm closes in a failing state. Its clock stops then, and not when the sender learns of it.
-    changes = (structs.replace(change, state=0) if RESOLVED in change.words else change for change in situation.changes)
-    for change in changes if clocks is None else map(clocks.apply_change, changes):
+    for change in situation.changes if clocks is None else map(clocks.apply_change, situation.changes):
         # If the sender was down, the alarm may have got worse and recovered since the last round.
         if change.state is not None:
             is_muted_with_group = muted_at is not None and notice.worsened_at <= muted_at < change.at

@@ -113,7 +113,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         event_id=event.event_id,
         words=words,
         triggered=tuple(rule.rule.id for rule in triggered),
-        state=alert["state"],
+        state=alert["state"] if alert["open"] else 0,  # A cancelled alarm closes in a failing state.
         at=now,
         alone=_is_action_on_one_alarm(event),
         matching=tuple(rule.rule.id for rule in matching if rule.act.mode is Mode.PAGING),
