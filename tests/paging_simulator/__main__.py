@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -21,6 +22,7 @@ from tests.paging_simulator.runner import Summary, run_days, simulate
 from tests.paging_simulator.scenario import DAY, MINUTE, Day
 from tests.paging_simulator.shrinking import shrink
 from tests.paging_simulator.timeline import format_timeline
+from tests.paging_simulator.variations import vary_scenario
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASES = {"1.1.0": "4f1d65b1"}
@@ -36,6 +38,7 @@ def parse_arguments() -> argparse.Namespace:
     other = parser.add_mutually_exclusive_group()
     other.add_argument("--sabotage", action="store_true", help="lose one page in a hundred, to test the safety check")
     other.add_argument("--release", choices=RELEASES, default="", help="test this earlier release, not the checkout")
+    parser.add_argument("--vary", action="store_true", help="vary the regression scenarios instead of generating days")
     parser.add_argument("--shrink", action="store_true", help="with --days 1, keep only what the first violation needs")
     parser.add_argument("--json", action="store_true", help="print the summary as JSON")
     return parser.parse_args()
@@ -72,13 +75,13 @@ def add_later_module_paths(release: Path) -> None:
             new_file.write_text(f"from {old} import *\n")
 
 
-def run_in_parallel(seeds: range, pipeline: str, jobs: int) -> Summary:
+def run_in_parallel(seeds: range, run: Callable[[range], Summary], jobs: int) -> Summary:
     if jobs == 1:
-        return run_days(seeds, pipeline)
+        return run(seeds)
     tasks = [seeds[start : start + DAYS_PER_TASK] for start in range(0, len(seeds), DAYS_PER_TASK)]
     summary = Summary()
     with ProcessPoolExecutor(jobs) as pool:
-        for part in pool.map(partial(run_days, pipeline=pipeline), tasks):
+        for part in pool.map(run, tasks):
             summary.add(part)
     return summary
 
@@ -119,8 +122,9 @@ def main() -> int:
     pipeline = "sabotaged" if arguments.sabotage else "current"
     if arguments.release:
         pipeline = f"release_{arguments.release.replace('.', '_')}"
+    make_day = vary_scenario if arguments.vary else generate_day
     if arguments.days == 1 and not arguments.json:
-        day = generate_day(arguments.seed)
+        day = make_day(arguments.seed)
         if arguments.shrink:
             day = shrink_to_first_violation(day, pipeline)
         observations = simulate(day, pipeline)
@@ -129,7 +133,8 @@ def main() -> int:
         until = violations[0].at + 10 * MINUTE if arguments.shrink and violations else DAY
         sys.stdout.write(format_timeline(day, observations, violations, until=until) + "\n")
         return int(bool(violations))
-    summary = run_in_parallel(range(arguments.seed, arguments.seed + arguments.days), pipeline, arguments.jobs)
+    seeds = range(arguments.seed, arguments.seed + arguments.days)
+    summary = run_in_parallel(seeds, partial(run_days, pipeline=pipeline, make_day=make_day), arguments.jobs)
     sys.stdout.write((json.dumps(vars(summary)) if arguments.json else format_summary(summary)) + "\n")
     return int("not reported" in summary.lost if arguments.sabotage else bool(summary.violations))
 

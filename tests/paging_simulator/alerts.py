@@ -65,10 +65,10 @@ def adapt_site(random: Random, site: Site) -> Site:
 class AlertStories:
     """Each story takes its start and an entity that no other story uses."""
 
-    def __init__(self, builder: DayBuilder) -> None:
+    def __init__(self, builder: DayBuilder, first_number: int = 0) -> None:
         self.builder, self.random = builder, builder.random
         self.seconds, self.chance, self.add = builder.seconds, builder.chance, builder.operations.append
-        self._numbers = count()
+        self._numbers = count(first_number)
         reports = (operation for operation in builder.operations if isinstance(operation, Report))
         self._failures = [report for report in reports if report.state and host_of(report.entity) in builder.servers]
 

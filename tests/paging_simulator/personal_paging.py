@@ -19,6 +19,7 @@ from tests.paging_simulator.scenario import (
     Outage,
     PageByHand,
     Report,
+    Site,
 )
 
 FIRST_SEED = 500_000
@@ -34,12 +35,11 @@ def add_personal_paging(day: Day) -> Day:
     if day.seed < FIRST_SEED or random.random() >= SHARE_OF_DAYS:
         return day
 
-    site = day.site
-    ladders = {name: generate_ladder(random, name, site.contacts[name][0]) for name in PEOPLE if random.random() < 0.6}
-    channels = sorted({each.to for ladder in ladders.values() for each in ladder})
+    site = add_ladders(random, day.site)
+    channels = site.receivers[len(day.site.receivers) :]
     timeouts = (None, 5 * MINUTE, 20 * MINUTE)
     rules = tuple(each if each.direct else replace(each, ack_timeout=random.choice(timeouts)) for each in site.rules)
-    site = replace(site, ladders=ladders, rules=rules, receivers=(*site.receivers, *channels))
+    site = replace(site, rules=rules)
 
     operations = [with_duration(random, each) for each in day.operations]
     failures = [each for each in day.operations_of(Report) if each.state]
@@ -51,6 +51,12 @@ def add_personal_paging(day: Day) -> Day:
         operations.append(PageByHand(at, failure.entity, random.choice(("", random.choice(ADDRESSES)))))
     in_order = sorted((each for each in operations if 0 < each.at < DAY), key=lambda each: each.at)
     return replace(day, site=site, operations=tuple(in_order))
+
+
+def add_ladders(random: Random, site: Site) -> Site:
+    ladders = {name: generate_ladder(random, name, site.contacts[name][0]) for name in PEOPLE if random.random() < 0.6}
+    channels = sorted({channel.to for ladder in ladders.values() for channel in ladder})
+    return replace(site, ladders=ladders, receivers=(*site.receivers, *channels))
 
 
 def generate_ladder(random: Random, person: str, usual: str) -> tuple[Channel, ...]:

@@ -22,14 +22,18 @@ def add_repairs(day: Day) -> Day:
 
     first_failures = {each.entity: each.at for each in reversed(day.operations_of(Report)) if each.state}
     repairs = [
-        Repair(
-            at,
-            entity,
-            until=at + random.choice((1, 3, 6)) * MINUTE,
-            result=random.choice(("succeeded", "succeeded", "failed", "refused", "runner_dies")),
-            result_at=at + random.choice((3, 40, 150, 600)),
-        )
+        generate_repair(random, entity, at)
         for entity, at in first_failures.items()
         if random.random() < SHARE_OF_CHECKS
     ]
     return replace(day, operations=tuple(sorted([*day.operations, *repairs], key=lambda each: each.at)))
+
+
+def generate_repair(random: Random, entity: str, at: float) -> Repair:
+    return Repair(
+        at,
+        entity,
+        until=at + random.choice((1, 3, 6)) * MINUTE,
+        result=random.choice(("succeeded", "succeeded", "failed", "refused", "runner_dies")),
+        result_at=at + random.choice((3, 40, 150, 600)),
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from importlib import import_module
 
@@ -54,10 +54,10 @@ def simulate(day: Day, pipeline: str = "current") -> Observations:
     return Simulation(day, adapter.Pipeline).run()
 
 
-def run_days(seeds: Sequence[int], pipeline: str = "current") -> Summary:
+def run_days(seeds: Sequence[int], pipeline: str = "current", make_day: Callable[[int], Day] = generate_day) -> Summary:
     summary, started = Summary(days=len(seeds)), time.process_time()
     for seed in seeds:
-        day = generate_day(seed)
+        day = make_day(seed)
         try:
             observations = simulate(day, pipeline)
             violations = check_day(day, observations)

@@ -15,6 +15,7 @@ from tests.paging_simulator.observations import CitedMessage, Prediction
 from tests.paging_simulator.oracle import check_day
 from tests.paging_simulator.runner import run_days, simulate
 from tests.paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, Act, AskWhy, Day, Host, Report, Rota, Rule, Step
+from tests.paging_simulator.variations import vary_scenario
 from tests.support.checkout import ROOT
 
 INCIDENTS = {
@@ -87,6 +88,13 @@ def test_days_with_alerts_keep_the_guarantee():
     summary = run_days(range(alerts.FIRST_SEED, alerts.FIRST_SEED + 100))
     assert set(summary.operations) >= ALERT_INCIDENTS | {"SourceAck", "WorkerRestart", "changestate", "resolve"}
     assert summary.violations == {}
+
+
+@pytest.mark.full
+def test_each_variation_of_a_scenario_is_a_new_day_that_can_be_played():
+    days = [vary_scenario(seed) for seed in range(30)]
+    assert len({repr((day.site, day.operations)) for day in days}) == len(days)
+    assert sum(bool(simulate(day).messages) for day in days) > len(days) / 2
 
 
 def test_the_oracle_imports_nothing_from_the_product():

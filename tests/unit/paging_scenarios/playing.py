@@ -24,13 +24,17 @@ def at(time_of_day):
     return int(total) if total.is_integer() else total
 
 
-def assert_guarantee_holds(*operations, hosts=(), **site_fields):
+def build_day(*operations, hosts=(), **site_fields):
     channels = [channel.to for ladder in site_fields.get("ladders", {}).values() for channel in ladder]
     receivers = (*RECEIVERS, *(name for name in channels if "@" not in name))
     site = Site(
         hosts={host.name: host for host in (*NETWORK, *hosts)}, receivers=receivers, **DEFAULT_SITE | site_fields
     )
-    day = Day(0, site, operations)
+    return Day(0, site, operations)
+
+
+def assert_guarantee_holds(*operations, **site_fields):
+    day = build_day(*operations, **site_fields)
     observations = simulate(day)
     violations = check_day(day, observations)
     assert violations == [], format_timeline(day, observations, violations)
