@@ -23,11 +23,25 @@ UNAUTHORIZED, AUTHENTICATION_FAILED, ALREADY_INITIALIZED, UNMAPPED = 13, 18, 23,
 # Error codes worth a retry: a reconfiguration is in progress, no secondary has caught up, or the primary has changed.
 # For most of the last kind, pymongo raises NotPrimaryError rather than OperationFailure.
 TRANSIENT_CODES = frozenset({91, 103, 109, 189, 262, 308, 10058, 10107, 11600, 11602, 13435, 13436})
+HEARTBEAT_MILLISECONDS = 100
 T = TypeVar("T")
 
 
 class RefusedError(Exception):
     """The change is unsafe or MongoDB rejected it. The message gives the reason and what to do."""
+
+
+def failover_settings(election_seconds: float) -> dict[str, int]:
+    """Return the settings of a replica set that replaces a silent primary after ``election_seconds``."""
+    return {
+        "electionTimeoutMillis": int(election_seconds * 1000),
+        # With chaining, a secondary may replicate through a dead one, and no write reaches a majority meanwhile.
+        "chainingAllowed": False,
+        # A secondary waits a fixed 30 s for a silent primary to accept its progress report, and sends none to the new
+        # primary meanwhile. Each majority write then waits for the next heartbeat, which by default comes every 2 s.
+        # The interval does not change how long a member may be silent.
+        "heartbeatIntervalMillis": HEARTBEAT_MILLISECONDS,
+    }
 
 
 def login_refused(error: Exception) -> bool:
@@ -291,8 +305,7 @@ class ReplicaSet:
             return
 
     def ensure_failover_settings(self, seconds: float, *, check_mode: bool) -> list[str]:
-        # With chaining, a secondary may replicate through a dead one, and no write reaches a majority meanwhile.
-        wanted = {"electionTimeoutMillis": int(seconds * 1000), "chainingAllowed": False}
+        wanted = failover_settings(seconds)
         stored = self._through_primary(
             lambda admin: admin.command("replSetGetConfig"), "cannot read the set's settings"
         )
@@ -300,7 +313,10 @@ class ReplicaSet:
             return []
         if not check_mode:
             self._reconfigure(list, **wanted)
-        return [f"set the election timeout to {seconds:g} s, and replicate only from the primary"]
+        return [
+            f"set the election timeout to {seconds:g} s and the heartbeat interval to {HEARTBEAT_MILLISECONDS} ms, "
+            "and replicate only from the primary"
+        ]
 
     def _reconfigure(self, change: Callable[[list[Any]], list[Any]], **settings: int) -> None:
         """Change the set's member list and settings, and wait until a majority has committed the new version."""

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import shutil
 import socket
+import time
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 import pytest
+from pymongo import WriteConcern
 
 from canopsis.ops import wait
 from tests.support.plugin_loader import load
@@ -22,6 +25,7 @@ from ansible.module_utils.canopsis_mongodb import ReplicaSet, login_refused, wit
 pytestmark = pytest.mark.long
 
 PORTS = range(31000, 31100)
+HOST_UNREACHABLE = 6
 PASSWORD, CHANGED = "first", "second"
 
 
@@ -47,7 +51,7 @@ class Mongod(MongoDB):
             key.write_text("c2l4dHktZm91ciBjaGFyYWN0ZXJz\n")
             key.chmod(0o400)
         fast = ["--setParameter=shutdownTimeoutMillisForSignaledShutdown=100", "--keyFile", str(key)]
-        command = [*super().command(), *fast, "--oplogSize", "16"]
+        command = [*super().command(), *fast, "--oplogSize", "16", "--setParameter=enableTestCommands=1"]
         command[command.index("--wiredTigerCacheSizeGB") + 1] = "0.25"
         return command
 
@@ -288,6 +292,34 @@ def test_the_module_waits_out_an_election_during_a_change(site, monkeypatch):
     assert site.run(on=staying) == ["set password of user engines"]
     assert len(leaders) == 2
     assert site.run(on=staying) == []
+
+
+def test_majority_writes_stay_quick_while_secondaries_cannot_report_their_progress(site):
+    site.grow(3)
+    site.run(election_timeout=7.5)
+    site.await_healthy()
+    assert site.run(election_timeout=7.5) == []
+
+    with closing(site.set_client()) as client:
+        admin = client.admin(client.primary())
+        # A silent primary stops these reports for 30 s. Here they never resume, so waiting cannot make the test pass.
+        reports = {
+            "failCommands": ["replSetUpdatePosition"],
+            "failInternalCommands": True,
+            "errorCode": HOST_UNREACHABLE,
+        }
+        admin.command("configureFailPoint", "failCommand", mode="alwaysOn", data=reports)
+        pages = admin.client.canopsis.get_collection("pages", write_concern=WriteConcern("majority", j=True))
+
+        def are_writes_quick() -> bool:
+            began = time.monotonic()
+            for _ in range(10):
+                pages.insert_one({})
+            # With MongoDB's default heartbeats, two secondaries confirm at most two writes in 2 s on any machine.
+            return time.monotonic() - began < 4
+
+        # A busy machine only needs more attempts.
+        eventually(are_writes_quick)
 
 
 def test_a_set_recovers_from_a_lost_majority_and_its_last_voter_cannot_be_removed(site):
