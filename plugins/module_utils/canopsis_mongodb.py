@@ -24,6 +24,7 @@ UNAUTHORIZED, AUTHENTICATION_FAILED, ALREADY_INITIALIZED, UNMAPPED = 13, 18, 23,
 # For most of the last kind, pymongo raises NotPrimaryError rather than OperationFailure.
 TRANSIENT_CODES = frozenset({91, 103, 109, 189, 262, 308, 10058, 10107, 11600, 11602, 13435, 13436})
 HEARTBEAT_MILLISECONDS = 100
+CATCH_UP_MILLISECONDS = 500
 T = TypeVar("T")
 
 
@@ -41,6 +42,10 @@ def failover_settings(election_seconds: float) -> dict[str, int]:
         # primary meanwhile. Each majority write then waits for the next heartbeat, which by default comes every 2 s.
         # The interval does not change how long a member may be silent.
         "heartbeatIntervalMillis": HEARTBEAT_MILLISECONDS,
+        # By default, a new primary accepts no write until its heartbeat to the silent one has timed out, after 10 s.
+        # Clients retry at that moment, and would wait for the silent one again. The winner of an election already has
+        # every write that a majority confirmed.
+        "catchUpTimeoutMillis": CATCH_UP_MILLISECONDS,
     }
 
 
@@ -313,10 +318,7 @@ class ReplicaSet:
             return []
         if not check_mode:
             self._reconfigure(list, **wanted)
-        return [
-            f"set the election timeout to {seconds:g} s and the heartbeat interval to {HEARTBEAT_MILLISECONDS} ms, "
-            "and replicate only from the primary"
-        ]
+        return [f"set the election timeout to {seconds:g} s, and the other settings for a quick failover"]
 
     def _reconfigure(self, change: Callable[[list[Any]], list[Any]], **settings: int) -> None:
         """Change the set's member list and settings, and wait until a majority has committed the new version."""

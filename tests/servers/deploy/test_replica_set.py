@@ -322,6 +322,30 @@ def test_majority_writes_stay_quick_while_secondaries_cannot_report_their_progre
         eventually(are_writes_quick)
 
 
+def test_a_new_primary_does_not_wait_for_the_silent_one_and_has_every_confirmed_write(site):
+    site.grow(3)
+    site.run(election_timeout=7.5)
+    site.await_healthy()
+    with closing(site.set_client()) as client:
+        # However slow the election is, it then ends before the heartbeats to the silent member time out.
+        client._reconfigure(list, heartbeatTimeoutSecs=600)
+    silent = site.primary()
+    survivors = [host.address for host in site.hosts if host is not silent]
+
+    with closing(site.set_client(survivors[0])) as client:
+        database = client.admin(silent.address).client.canopsis
+        database.get_collection("pages", write_concern=WriteConcern("majority", j=True)).insert_one({"_id": "safe"})
+
+        def find_primaries() -> list[str]:
+            return [address for address in survivors if client.hello(address).get("isWritablePrimary")]
+
+        with silent.frozen():
+            eventually(find_primaries)
+            admin = client.admin(find_primaries()[0])
+            assert admin.command("serverStatus")["electionMetrics"]["numCatchUpsTimedOut"] > 0
+            assert admin.client.canopsis.pages.distinct("_id") == ["safe"]
+
+
 def test_a_set_recovers_from_a_lost_majority_and_its_last_voter_cannot_be_removed(site):
     one, two, three = (host.address for host in site.grow(3))
     site.run()
