@@ -775,3 +775,19 @@ def test_an_undelivered_page_goes_on_under_a_cause_that_begins_after_the_hours()
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_a_follower_that_turns_critical_under_a_new_cause_during_a_restart_is_reported():
+    assert_guarantee_holds(
+        Report(at("03:43:10"), "sw1", CRITICAL),
+        Report(at("03:43:33"), "sw1-h21", WARNING),
+        Restart(at("03:44:04"), at("03:55:11")),
+        Report(at("03:44:32.2"), "core", CRITICAL),
+        Act(at("03:46:34"), "sw1", "cancel", on_cause=True),
+        Report(at("03:46:46.1"), "core", OK),
+        Report(at("03:48:07"), "sw1-h21", CRITICAL),
+        Report(at("03:48:59"), "sw1-h21", OK),
+        rules=(Rule("rule0", to=("rota:dba",), states=(CRITICAL, UNKNOWN)), Rule("rule2", to=("rota:ops",))),
+        hosts=(Host("sw1-h21", parent="sw1", team="dba"),),
+        resolve_delay=300,
+    )

@@ -13,7 +13,15 @@ from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.messages.context import MessageContext, PastProblem
 from canopsis.core.notifications.paging.alert_problems import name_alerts
 from canopsis.core.notifications.paging.escalation_and_handover import DELIVERY_TIMEOUT
-from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Page, Phase, Recipient, TrackedAlert
+from canopsis.core.notifications.paging.notice import (
+    DeliveryResult,
+    Notice,
+    Page,
+    Phase,
+    Recipient,
+    TrackedAlert,
+    alarm_id_of,
+)
 from canopsis.core.notifications.paging.problem_clock import ends_at
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.recipients.directory import Destination
@@ -28,7 +36,9 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
         return
     joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
     about_alarm = any(page.at >= notice.began_at for page in _delivered_pages(situation.notices))
-    cause_notices = situation.cause_notices if situation.cause is not None or notice.under else ()
+    # A former cause counts only if this rule was paging through it. Another rule may have matched earlier.
+    cause_ids = {alarm_id_of(notice.under), "" if situation.cause is None else situation.cause.id}
+    cause_notices = [other for other in situation.cause_notices if other.alarm_id in cause_ids]
     about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))
     # A page about the cause does not cover a follower that had recovered without needing one.
     notice.is_reported = about_alarm or (about_cause and (notice.is_failing or notice.was_due))
