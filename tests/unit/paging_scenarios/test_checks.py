@@ -267,3 +267,17 @@ def test_a_failure_after_a_cancelled_alarm_of_a_window_has_closed_is_reported_af
         ),
         hosts=(Host("sw1-h3", parent="sw1", team="web"),),
     )
+
+
+def test_a_restart_that_follows_a_gap_and_a_repair_does_not_delay_the_next_step():
+    assert_guarantee_holds(
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "succeeded", at("08:00:45")),
+        Restart(at("08:01:14"), at("08:19:56")),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

@@ -21,7 +21,7 @@ from canopsis.core.notifications.paging.notice import (
     Problem,
 )
 from canopsis.core.notifications.paging.problem_clock import ends_at
-from canopsis.core.notifications.paging.waits import MAX_TOTAL_WAIT
+from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.verdicts import Verdict
 
@@ -272,7 +272,8 @@ class Escalations:
         if due_at is None or notice.recipients:
             return self._now
         due_at = max(due_at, notice.unmuted_at or 0.0, 0.0 if hours is None else hours.start)
-        if not due_at <= self._now <= due_at + MAX_TOTAL_WAIT:
+        was_paged_through_cause = bool(notice.known_to) and self._now > due_at + MAX_CAUSE_WAIT
+        if self._now < due_at or was_paged_through_cause:
             return self._now
         on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
         return self._now if on_call.destinations else due_at

@@ -34,9 +34,6 @@ MAX_EXTRA_CAUSE_WAIT = 60.0
 MAX_CAUSE_WAIT = 300.0
 """Seconds for which a problem that is due waits for its cause and for grouping, whatever these do meanwhile."""
 
-MAX_TOTAL_WAIT = 600.0
-"""The guarantee's limit, in seconds, for all the waits of one problem together."""
-
 
 class Waits:
     """Each ``find`` method returns the first reason not to page now, or None."""
