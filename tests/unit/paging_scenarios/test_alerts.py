@@ -2298,3 +2298,42 @@ def test_alerts_that_join_after_an_early_acknowledgement_at_the_source_share_a_s
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
     )
+
+
+def test_an_alert_keeps_its_step_if_a_window_on_another_alert_begins_during_its_break():
+    assert_guarantee_holds(
+        Report(
+            at("02:05:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("02:10:37"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("02:10:37"),
+            expires=at("02:15:17"),
+        ),
+        Window(at("02:18:54"), at("02:29:10"), "", label="priority:P3"),
+        Report(
+            at("02:20:07"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("02:20:07"),
+            expires=at("02:24:47"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )

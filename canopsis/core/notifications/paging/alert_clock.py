@@ -272,7 +272,7 @@ class AlertClocks:
             tracked.worst_state, tracked.urgency, tracked.paged, tracked.progress = 0, 0, (), None
         else:
             tracked.since += max(0.0, paused_for)
-            if tracked.was_due and tracked.mute is None:
+            if tracked.was_due:
                 self._restore_progress(tracked)
         pages = (recipient.page for notice in self._situation.notices for recipient in notice.recipients)
         if is_new_problem or not tracked.was_due:
