@@ -791,3 +791,16 @@ def test_a_follower_that_turns_critical_under_a_new_cause_during_a_restart_is_re
         hosts=(Host("sw1-h21", parent="sw1", team="dba"),),
         resolve_delay=300,
     )
+
+
+def test_a_follower_that_leaves_its_group_after_the_hours_is_paged_to_the_next_shift():
+    assert_guarantee_holds(
+        Report(at("07:39:41"), "sw2", UNKNOWN),
+        Report(at("07:42:43.9"), "sw2/disk", CRITICAL),
+        Report(at("07:44:09"), "sw2", OK),
+        rules=(Rule("rule0", to=("alarm:team",), after=300, hours=(at("01:00:00"), at("07:54:00"))),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800),
+        ),
+    )

@@ -53,6 +53,9 @@ def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, sit
     # The sender may have stopped while the page was still owed.
     first_input_at = min([notice.wake_at or inf, *(change.at for change in situation.changes)])
     is_late = (notice.was_due and has_come_due) or first_input_at <= notice.owed_until < now
+    if notice.under:
+        # The cause has the page, unless the alarm leaves its group before anybody was reached.
+        is_late = situation.alarm.cause is None and notice.was_due and not notice.is_reported
     has_begun = any(run.started_at >= notice.began_at for run in notice.runs)
     due_at = (notice.since or 0.0) + rule.act.after
     repair_ends_at = notice.held_for_repair_until(due_at)
@@ -61,7 +64,7 @@ def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, sit
     elif notice.is_failing and due_at <= now < repair_ends_at and rule.is_active(due_at):
         # The repair may help only for a few minutes.
         notice.owed_until = repair_ends_at + RECOVERY_TIME
-    elif is_late and not notice.under and not rule.is_active(now + MAX_CAUSE_WAIT):
+    elif is_late and not rule.is_active(now + MAX_CAUSE_WAIT):
         notice.owed_until = now + MAX_CAUSE_WAIT
 
 
