@@ -804,3 +804,23 @@ def test_a_follower_that_leaves_its_group_after_the_hours_is_paged_to_the_next_s
             Rota("dba", ("dave", "erin"), 28800),
         ),
     )
+
+
+def test_a_follower_keeps_its_step_if_its_former_cause_is_snoozed_after_it_has_moved():
+    assert_guarantee_holds(
+        Report(at("03:44:26"), "sw1-h1", CRITICAL),
+        Report(at("03:44:51"), "sw1", CRITICAL),
+        Report(at("03:45:16"), "core", CRITICAL),
+        Report(at("03:52:45"), "sw1", OK),
+        Restart(at("03:52:48"), at("04:01:59")),
+        Report(at("03:56:24"), "sw1", CRITICAL),
+        Report(at("03:56:26"), "sw1", OK),
+        Act(at("03:59:04.613"), "core", "snooze", on_cause=True, with_followers=True, duration=1800),
+        rules=(Rule("rule2", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200),
+            Rota("dba", ("dave",), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        resolve_delay=300,
+    )

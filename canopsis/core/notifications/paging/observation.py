@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from canopsis.core.event_types.regroup import LEAVE
+from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications.paging import holds, past_problems
 from canopsis.core.notifications.paging.delayed_checks import measure_delayed_failures
 from canopsis.core.notifications.paging.notice import (
@@ -79,7 +79,9 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
     # A mute of the group has ended its escalation.
-    left_at = max((change.at for change in situation.changes if LEAVE in change.words), default=inf)
+    joined_at = 0.0 if notice.problem is None else notice.problem.joined_at
+    moves = (change.at for change in situation.changes if JOIN in change.words or LEAVE in change.words)
+    left_at = min((at for at in moves if at > joined_at), default=inf)
     for cause in situation.former_causes:
         muted_at = left_at if cause.maintenance is not None else holds.last_mute_time(cause)
         if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at <= left_at:
