@@ -824,3 +824,39 @@ def test_a_follower_keeps_its_step_if_its_former_cause_is_snoozed_after_it_has_m
         ),
         resolve_delay=300,
     )
+
+
+def test_an_acknowledged_follower_owes_no_page_to_those_who_were_paged_about_its_cause():
+    assert_guarantee_holds(
+        Report(at("02:01:28"), "sw2-h0", CRITICAL),
+        Report(
+            at("02:05:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("02:07:34.3"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert100",
+            team="dba",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+        ),
+        Act(at("02:07:44"), "sw2-h0/app0", "ack"),
+        rules=(
+            Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),
+            Rule(
+                "varied89",
+                to=("rota:ops",),
+                states=(CRITICAL, UNKNOWN),
+                after=300,
+                escalate=(Step(900, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+                repeat=1800,
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )

@@ -47,7 +47,8 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
 def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
     for of_cause in (other for other in situation.cause_notices if other.rule == notice.rule):
         pages = {recipient.name: recipient.delivered for recipient in of_cause.recipients if recipient.delivered}
-        for tracked in (tracked for tracked in notice.alerts if tracked.was_due and not tracked.is_reported):
+        unreported = (tracked for tracked in notice.alerts if not tracked.is_reported)
+        for tracked in (tracked for tracked in unreported if tracked.is_firing or tracked.was_due):
             owners, joined_at = set(situation.owners_of_alert(tracked)), max(tracked.joined_at, notice.regrouped)
             audience = (name for run in of_cause.runs if owners.issuperset(run.owners or ()) for name in run.audience)
             if paged := [name for name in audience if name in pages and pages[name].covers_joining(joined_at)]:
