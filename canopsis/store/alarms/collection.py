@@ -19,6 +19,11 @@ def _sort_index(name: str, *fields: str, **options: Any) -> IndexModel:  # noqa:
     return IndexModel([(field, ASCENDING) for field in ("open", *fields, "_id")], name=name, **options)
 
 
+def _fact_index(name: str, field: str) -> IndexModel:
+    """Return an index of the open alarms that have a value in ``field``. The other alarms cost it nothing."""
+    return IndexModel([(field, ASCENDING)], name=name, partialFilterExpression={"open": True, field: {"$gt": ""}})
+
+
 LEADING: Document = {"open": True, "followers.alarms": {"$gt": 0}}
 """Matches the open alarms that are the root cause of other alarms."""
 
@@ -37,20 +42,17 @@ INDEXES = (
     IndexModel([("followers.alarms", ASCENDING)], name="leading", partialFilterExpression=LEADING),
     IndexModel([("unnotified.since", ASCENDING)], name="unnotified", partialFilterExpression=UNNOTIFIED),
     IndexModel([("unnotified.via", ASCENDING)], name="unnotified_via", sparse=True),
-    # ``parents`` has its own index: any array in a wildcard index, even an empty one, triples the cost of an insert.
-    IndexModel(
-        [("$**", ASCENDING)],
-        name="by_info",
-        wildcardProjection=dict.fromkeys(("infos", "team", "owner"), 1),
-        partialFilterExpression={"open": True},
-    ),
-    IndexModel([("parents", ASCENDING)], name="by_parent", partialFilterExpression={"open": True}),
+    # A wildcard index has a key even for a null or an empty array, so only ``infos`` is in one.
+    IndexModel([("infos.$**", ASCENDING)], name="by_infos", partialFilterExpression={"open": True}),
+    _fact_index("by_team", "team"),
+    _fact_index("by_owner", "owner"),
+    _fact_index("by_parents", "parents"),
     # A partial index needs ``open`` too: the planner only uses an index whose first field the query constrains.
     _sort_index("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )
 """No index has a field that every event changes: an update that touches an index is four times as expensive."""
 
-RETIRED_INDEXES = ("by_fact", "by_last_event", "by_state")
+RETIRED_INDEXES = ("by_fact", "by_info", "by_parent", "by_last_event", "by_state")
 """Indexes of earlier releases that ``INDEXES`` has replaced."""
 
 prepare(Alarm)

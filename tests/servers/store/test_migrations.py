@@ -265,6 +265,18 @@ def test_an_obsolete_index_is_dropped_even_if_the_schema_version_is_current(db):
     assert migrations.ensure(db) == []
 
 
+def test_the_indexes_of_facts_replace_those_of_1_1_0(db):
+    migrations.ensure(db)
+    replacements = ["by_infos", "by_team", "by_owner", "by_parents"]
+    for name in replacements:
+        db.alarms.drop_index(name)
+    only_open, facts = {"open": True}, dict.fromkeys(("infos", "team", "owner"), 1)
+    db.alarms.create_index([("$**", 1)], name="by_info", wildcardProjection=facts, partialFilterExpression=only_open)
+    db.alarms.create_index([("parents", 1)], name="by_parent", partialFilterExpression=only_open)
+    changes = [*replacements, "by_info dropped", "by_parent dropped"]
+    assert migrations.ensure(db) == [f"index alarms.{change}" for change in changes]
+
+
 def test_a_new_database_gets_the_latest_version_without_running_migration_steps(db, monkeypatch):
     never = (NEXT, "no", lambda _db: pytest.fail("a new database has the new shape"))
     monkeypatch.setattr(migrations, "STEPS", (never,))

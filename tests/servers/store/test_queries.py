@@ -479,11 +479,23 @@ def test_each_query_stays_within_its_budget_of_database_commands(watched, what, 
     assert all(name in budget for name in commands.names())
 
 
-def test_the_query_for_alarms_by_parent_uses_its_index(watched):
+@pytest.mark.parametrize(
+    ("wanted", "index"),
+    [
+        (AlarmQuery(parent=["n2"]), "by_parents"),
+        (AlarmQuery(team=["n2"]), "by_team"),
+        (AlarmQuery(team=["n2", "n3"]), "by_team"),
+        (AlarmQuery(owner=["n2"]), "by_owner"),
+        (AlarmQuery(infos=[("site", "n2")]), "by_infos"),
+    ],
+)
+def test_the_query_for_alarms_by_a_fact_of_their_entity_uses_its_index(watched, wanted, index):
     store, commands = watched
-    store.alarms.insert_many([alarm(number, parents=[f"component:sw{number % 100}"]) for number in range(600)])
+    names = (f"n{number % 100}" for number in range(600))
+    facts = ({"parents": [name], "team": name, "owner": name, "infos": {"site": name}} for name in names)
+    store.alarms.insert_many([alarm(number, **fields) for number, fields in enumerate(facts)])
     commands.sent.clear()
-    alarms.listing(store, AlarmQuery(parent=["component:sw2"]))
+    alarms.listing(store, wanted)
     match = next(command for command in commands.sent if command["command"] == "aggregate")["pipeline"][0]["$match"]
     asked = {"find": "alarms", "filter": match, "sort": {"created": -1, "_id": -1}, "limit": 51}
-    assert "by_parent" in str(store.command("explain", asked)["queryPlanner"]["winningPlan"])
+    assert index in str(store.command("explain", asked)["queryPlanner"]["winningPlan"])
