@@ -340,7 +340,9 @@ def _search_checks(
     missing = {entity: set(alerts.get(entity, ())) for entity in since}
     for depth in _SEARCH_DEPTHS:
         left = {entity: since[entity] for entity in missing}
+        has_segments = False
         for segment in _newest_of(db, left, now, depth=depth, first_segment=first_segment) if left else ():
+            has_segments = True
             for head in segments.heads(segment):
                 if head.event_type != "check" or head.entity_id not in left or head.timestamp > now:
                     continue
@@ -350,6 +352,8 @@ def _search_checks(
                     missing[head.entity_id].discard(alert_key(head.entity_id, head.connector, head.alert_fingerprint))
                     if not missing[head.entity_id]:
                         del missing[head.entity_id]
+        if not has_segments:
+            return
 
 
 def _newest_of(

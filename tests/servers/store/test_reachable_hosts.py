@@ -67,6 +67,12 @@ def test_an_ok_host_check_keeps_its_services_ungrouped_long_afterwards(site):
     assert site.steps("db/sql") == ["stateinc 2", "statusinc 1"]
 
 
+def test_a_host_without_logged_events_costs_one_search(watched):
+    store, commands = watched
+    assert event_log.recent_check_results(store, {"component:db": 2e9}, 2e9) == {}
+    assert sum("entities" in command["filter"] for command in commands.sent) == 1
+
+
 @pytest.mark.parametrize("seed", range(3))
 def test_a_dead_switch_with_sixty_hosts_is_one_list_row_in_any_event_order(store, seed):
     site = Clockwork(store)
