@@ -7,12 +7,12 @@ than ``now``.
 from __future__ import annotations
 
 import re
-from base64 import b32encode
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from hashlib import blake2b
 from typing import Any, Literal
 
+import msgspec
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import MUTING_MARKS, SYSTEM, Alarm, Alert, Mark, MutingMark, Step, status_of
@@ -23,6 +23,10 @@ MAX_MESSAGE = 1024
 """Maximum UTF-8 bytes of a source's message in an alarm's history. The event itself keeps the full text."""
 
 DISPLAY_NAME = re.compile("[A-Z2-7]{4}-[A-Z2-7]{4}")
+
+_BASE32 = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+_BASE32_PAIRS = [first + second for first in _BASE32 for second in _BASE32]
+"""The two digits for each 10-bit number. ``base64.b32encode`` is written in Python, and much slower."""
 
 WITH_CAUSE = "with_cause"
 """The extra field that marks an action as applied to an alarm's whole group, not to that alarm specifically."""
@@ -49,8 +53,7 @@ class LifecycleRules:
     soft_states: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class Change:
+class Change(msgspec.Struct, frozen=True, gc=False):
     """The effect of an event on an alarm: the updated alarm, its new history steps and the names of changed fields.
 
     Two values of ``kind`` cause no database write:
@@ -76,8 +79,13 @@ def alarm_id(entity_id: str, event_id: str) -> str:
 
 def display_name(alarm_id: str) -> str:
     """Derive from an alarm's id a short name that people can read aloud, such as ``K7QX-27AB``."""
-    digits = b32encode(blake2b(alarm_id.encode(), digest_size=5).digest()).decode()
-    return f"{digits[:4]}-{digits[4:]}"
+    bits, pairs = int.from_bytes(blake2b(alarm_id.encode(), digest_size=5).digest()), _BASE32_PAIRS
+    return f"{pairs[bits >> 30]}{pairs[bits >> 20 & 1023]}-{pairs[bits >> 10 & 1023]}{pairs[bits & 1023]}"
+
+
+def add_fields(changed: frozenset[str], more: Iterable[str]) -> frozenset[str]:
+    """Return the union of two sets of changed fields, without copying the large one of a new alarm."""
+    return changed if changed is _ALL_FIELDS else changed.union(more)
 
 
 def has_future_timestamps(alarm: Alarm, now: float) -> bool:
@@ -222,7 +230,7 @@ class Draft:
     def change(self, kind: ChangeType = "changed") -> Change:
         fields, (changed, steps) = self.fields, self._earlier
         alarm = structs.replace(self.alarm, steps=steps + self.steps if self.steps else steps, **fields)
-        return Change(kind, alarm, tuple(self.steps), changed.union(fields))
+        return Change(kind, alarm, tuple(self.steps), add_fields(changed, fields))
 
 
 def remove_mark(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

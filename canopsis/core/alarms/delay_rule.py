@@ -54,6 +54,8 @@ def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> D
     Each delay comes from the first matching rule that sets it.
     """
     matching = [loaded.act for loaded in rules.matching(alarm, now)]
+    if len(matching) == 1:
+        return matching[0]
     return Delays(
         *(next((delay for delay in column if delay is not None), None) for column in zip(*matching, strict=True))
     )

@@ -71,6 +71,8 @@ def mark_alert(
 
 
 def _next_expiry(alarm: Alarm, _rules: LifecycleRules) -> float | None:
+    if not alarm.alerts:
+        return None
     return min((alert.ends for alert in alarm.alerts if alert.ends is not None), default=None)
 
 

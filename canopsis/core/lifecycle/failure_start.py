@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.change import Change, add_fields
 from canopsis.core.lifecycle.circumstances import AlarmContext
 
 CONTINUES_WITHIN = 300.0
@@ -32,4 +32,4 @@ def with_failure_start(change: Change, before: Alarm | None, around: AlarmContex
     if (failed_at, last_ok, arrived_late_at) == (alarm.failed_at, alarm.last_ok, alarm.arrived_late_at):
         return change
     alarm = structs.replace(alarm, failed_at=failed_at, last_ok=last_ok, arrived_late_at=arrived_late_at)
-    return Change(change.kind, alarm, change.steps, change.fields | _FIELDS)
+    return Change(change.kind, alarm, change.steps, add_fields(change.fields, _FIELDS))

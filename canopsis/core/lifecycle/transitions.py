@@ -7,8 +7,6 @@ affect only open alarms.
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
@@ -81,8 +79,8 @@ def apply(
         return None
     if change.alarm.alerts or (alarm is not None and alarm.alerts):
         concerns_all = not change.fields.isdisjoint(_SHARED_BY_ALERTS)
-        return replace(change, alerts=changed_alerts(alarm, change.alarm, include_all=concerns_all) or None)
-    return replace(change, alerts=()) if alarm is not None and "tags" in change.fields else change
+        return structs.replace(change, alerts=changed_alerts(alarm, change.alarm, include_all=concerns_all) or None)
+    return structs.replace(change, alerts=()) if alarm is not None and "tags" in change.fields else change
 
 
 _SHARED_BY_ALERTS = frozenset({"state_lock", "silence", "team", "owner", "infos", "entity_tags", "assignee"})
