@@ -5,6 +5,7 @@ Each alarm links to at most one other (see ``links.py``, then ``bursts.py``). Th
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Generic, NamedTuple, TypeVar
@@ -89,6 +90,7 @@ class CauseGraph:
         self._changed_burst_keys: set[GroupingKey] = set()
         self._parent_failures: dict[str, _ParentFailure] = {}
         """The failed parent hosts, by the id of each alarm that could be grouped under them."""
+        self._alarms_per_failure: Counter[_ParentFailure] = Counter()
         self._ok_hosts: dict[str, float] = {}
 
     def put(self, node: AlarmNode, stored: GroupMembership = UNGROUPED) -> None:
@@ -113,7 +115,7 @@ class CauseGraph:
         unless the host has had an OK check since.
         """
         self._update_parent_failures(self._changed_alarms())
-        return dict(self._parent_failures.values())
+        return dict(self._alarms_per_failure.keys())
 
     def set_ok_hosts(self, checked_at: Mapping[str, float]) -> None:
         """Record which hosts reported OK in their newest check. ``checked_at`` maps host names to check times."""
@@ -153,16 +155,28 @@ class CauseGraph:
 
     def _update_parent_failures(self, names: set[str]) -> None:
         best = cache(self._best_cause)
+        failed_at_by_uplinks: dict[tuple[str, ...], float | None] = {}
         for name in names:
-            self._parent_failures.pop(name, None)
-            node = self.nodes.get(name)
-            if node is None or not node.uplinks:
-                continue
-            uplinks = links.failed_uplinks(node, best)
-            host_is_down = best(host_key(node.component)) is not None
-            if uplinks and not host_is_down:
-                since = max(uplink.failed_at for uplink in uplinks)
-                self._parent_failures[name] = _ParentFailure(node.component, since)
+            node, failure = self.nodes.get(name), None
+            if node is not None and node.uplinks:
+                if node.uplinks not in failed_at_by_uplinks:
+                    times = (uplink.failed_at for uplink in links.failed_uplinks(node, best))
+                    failed_at_by_uplinks[node.uplinks] = max(times, default=None)
+                since = failed_at_by_uplinks[node.uplinks]
+                host_is_down = host_key(node.component) in self._offers
+                if since is not None and not host_is_down:
+                    failure = _ParentFailure(node.component, since)
+            if failure != self._parent_failures.get(name):
+                self._set_parent_failure(name, failure)
+
+    def _set_parent_failure(self, name: str, failure: _ParentFailure | None) -> None:
+        if (old := self._parent_failures.pop(name, None)) is not None:
+            self._alarms_per_failure[old] -= 1
+            if not self._alarms_per_failure[old]:
+                del self._alarms_per_failure[old]
+        if failure is not None:
+            self._parent_failures[name] = failure
+            self._alarms_per_failure[failure] += 1
 
     def _host_is_reachable(self, name: str) -> bool:
         """Return whether the host of an alarm reported OK after its parent hosts failed."""
@@ -187,11 +201,15 @@ class CauseGraph:
             self._dirty |= self._members[name]
 
     def _set_edge(self, name: str, edge: Edge | None) -> bool:
-        old = self._edges.pop(name, None)
-        if edge is not None:
+        old = self._edges.get(name)
+        if old == edge:
+            return False
+        if edge is None:
+            del self._edges[name]
+        else:
             self._edges[name] = edge
         self._children.move(name, (old.to,) if old else (), (edge.to,) if edge else ())
-        return old != edge
+        return True
 
     def _find_direct_edges(self, dirty: set[str], now: float) -> dict[str, Edge | None]:
         best = cache(self._best_cause)
@@ -217,7 +235,7 @@ class CauseGraph:
 
     def _best_cause(self, key: GroupingKey) -> AlarmNode | None:
         """Return the likeliest root cause among the alarms indexed under a key: host alarms first, then the oldest."""
-        return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
+        return min(self._open_nodes(self._offers[key]), key=_rank) if key in self._offers else None
 
     def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:
         """Return the link to keep between an alarm and its previous cause after either has recovered, or None.

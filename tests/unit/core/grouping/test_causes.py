@@ -173,6 +173,15 @@ def test_services_are_grouped_under_a_failed_parent_unless_their_host_has_since_
     assert scenario.groups() == {"sw": ["db/sql", "web", "web/http"]}
 
 
+def test_a_host_is_behind_its_failed_parent_until_its_last_alarm_has_cleared():
+    scenario = storm("sw", "db/sql")
+    scenario.set_state("db/disk", parents=["sw"])
+    scenario.set_state("db/sql", 0)
+    assert scenario.causes.hosts_behind_failed_parents() == {"db": scenario.now}
+    scenario.set_state("db/disk", 0)
+    assert scenario.causes.hosts_behind_failed_parents() == {}
+
+
 def test_an_ok_host_check_keeps_services_ungrouped_until_the_parent_fails_again():
     scenario = storm("sw", "db/sql")
     scenario.set_ok_hosts(db=scenario.now + 1)
