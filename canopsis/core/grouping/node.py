@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Mapping
-from functools import partial
-from typing import Any, NamedTuple
+from functools import lru_cache, partial
+from typing import Any
 
 import msgspec
 
@@ -21,6 +21,8 @@ DOWN = (2, 3)
 DEVICE_CONNECTORS = ("snmp", "syslog", "mail")
 """The connectors of the messages that a device sends about itself."""
 
+_MAX_CACHED_HOSTS = 20_000
+
 BASE_FIELDS = frozenset(
     {*NAMES, "state", "updated", "failed_at", "last_ok", "cancel", "maintenance", "tags", "parents", "needs", "placed"}
     | {"business_service", "arrived_late_at"}
@@ -28,7 +30,7 @@ BASE_FIELDS = frozenset(
 """The alarm fields that grouping always reads. Grouping rules can require more."""
 
 
-class GroupingKey(NamedTuple):
+class GroupingKey(msgspec.Struct, frozen=True, gc=False, order=True, cache_hash=True):
     """A lookup key that related alarms have in common.
 
     Attributes:
@@ -40,6 +42,7 @@ class GroupingKey(NamedTuple):
     values: tuple[Hashable, ...]
 
 
+@lru_cache(maxsize=_MAX_CACHED_HOSTS)
 def host_key(name: str) -> GroupingKey:
     """Return the lookup key by which the alarms on a host find that host's "down" alarm as their root cause."""
     return GroupingKey("", (name,))
@@ -144,7 +147,7 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
         return node(offers=offers)
 
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
-    uplinks = tuple(parent for parent in parents if parent not in needs) if parents else ()
+    uplinks = tuple([parent for parent in parents if parent not in needs] if needs else parents or ())
     wants: tuple[GroupingKey, ...] = (own_host, *map(host_key, parents))
     shares: tuple[GroupingKey, ...] = ()
     member_ids: tuple[str, ...] = ()
