@@ -104,8 +104,9 @@ def _alert_fields(alarm: Alarm) -> dict[str, Any]:
 
 def snapshot_alert(alarm: Alarm) -> dict[str, Any]:
     """Build an alert message that describes an alarm's current state, without any change."""
-    event = {"event_id": "", "event_type": "check", "timestamp": alarm.last_event}
-    return {"kind": "changed", "alarm_id": alarm.id, **event, "steps": []} | published_fields(alarm)
+    header = "changed", alarm.id, "", "check", alarm.last_event
+    body: dict[str, Any] = to_builtins(_AlertBody(*header, *_published_values(alarm), []))
+    return body | _alert_fields(alarm) if alarm.alerts else body
 
 
 def alert_routing_key(change: Change, event: Event) -> str:  # noqa: ARG001 - the key may later depend on the change

@@ -32,7 +32,9 @@ def is_muted(alert: Alert) -> bool:
 
 def last_mute_time(alarm: Alarm) -> float | None:
     """Return when somebody last acknowledged, snoozed or cancelled the alarm, or None if none of these is in effect."""
-    return max((mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None), default=None)
+    if alarm.ack is None and alarm.snooze is None and alarm.cancel is None:
+        return None
+    return max(mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None)
 
 
 def check_maintenance(alert: Alert) -> Verdict | None:

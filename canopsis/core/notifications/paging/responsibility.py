@@ -53,8 +53,9 @@ class Escalations:
 
     def resume_or_expire(self) -> None:
         notice = self._notice
-        self._resume_returned_problem()
-        notice.end_runs([run for run in notice.runs if self._has_expired(run)])
+        if notice.runs:
+            self._resume_returned_problem()
+            notice.end_runs([run for run in notice.runs if self._has_expired(run)])
 
     def apply_mute_changes(self) -> None:
         """End the escalations from before the start or the end of a mute."""
