@@ -10,8 +10,10 @@ from canopsis.core.notifications.paging.notice import (
     RECOVERY_TIME,
     EscalationRun,
     Muting,
+    notice_id,
     notified_destinations,
 )
+from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.rule import Mode
 from canopsis.core.notifications.verdicts import Verdict
 
@@ -103,8 +105,20 @@ class Waits:
         until = holds.limit_wait_to_hours(self._rule, (self._evaluation.due_at or 0.0) + BACKLOG_LAG, self._now)
         if self._now >= until or not self._situation.has_backlog():
             return None
-        notice.wake_by(self._now + BACKLOG_POLL_INTERVAL)
+        # Polling thousands of followers would prolong the backlog. Those whose team is paged lose nothing by waiting.
+        if not self._is_team_paged_for_cause():
+            notice.wake_by(self._now + BACKLOG_POLL_INTERVAL)
         return Verdict("young", until=until)
+
+    def _is_team_paged_for_cause(self) -> bool:
+        """Whether a page about the alarm's cause covers it, and its team's escalation is under way."""
+        notice, situation = self._notice, self._situation
+        if situation.cause is None or situation.is_independent or self._alerts is not None or not notice.is_reported:
+            return False
+        cause_notice_id = notice_id(notice.rule, situation.cause.id)
+        owners = self._evaluation.relevant_owners(owners_of(situation.alert))
+        runs = (run for other in situation.cause_notices if other.id == cause_notice_id for run in other.runs)
+        return any(run.owners == owners and run.escalates and run.paused_at is None for run in runs)
 
     def _repair_hold(self) -> Verdict | None:
         repair, due_at = self._notice.repair, self._evaluation.due_at

@@ -587,6 +587,18 @@ def test_the_fallback_is_paged_once_and_then_reminded():
     assert desk.wait(HOUR) + desk.end() == ["a reminder > boss", "a resolve > boss"]
 
 
+@pytest.mark.parametrize(("team", "wakes_in"), [("web", 60), ("bob", 4)])
+def test_an_old_follower_polls_the_backlog_only_if_its_team_has_not_been_paged(team, wakes_in):
+    desk = Desk(rule(after=0, to=["alarm:team"]))
+    desk.round_options["has_backlog"] = lambda: True
+    assert desk.open("sw", team="web") == ["sw opened > web@example.org"]
+
+    desk.alarms["a"] = structs.replace(desk.alarms["sw"], id="a", entity_id="a", team=team, **following())
+    opening = structs.replace(desk.change, alarm_id="a", opened_on="a", checked_at=desk.now - 2 * MINUTE)
+    assert desk.round(opening) == []
+    assert (desk.why(), desk.notices["a/r"].wake_at) == (["young"], desk.now + wakes_in)
+
+
 def test_each_team_with_alarms_under_one_root_cause_escalates_independently():
     desk = Desk(rule(after=0, pattern={"team": {"$in": ["web", "bob"]}, "state": 2}, to=["alarm:team"], **TO_BOSS))
     desk.fail("bob@example.org", "boss")
