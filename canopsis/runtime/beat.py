@@ -46,6 +46,9 @@ STARTUP_DELAY = 2.0
 MIN_EARLY_INTERVAL = 0.25
 """Seconds between two beats of an engine that asks for early ones. Under load, several timers thus share a beat."""
 
+FRESH_LEASE_SHARE = 0.25
+"""A beat begins without renewing its lease until this share of the lease has passed. Writes always renew it."""
+
 STUCK_INTERVALS = 60
 """A beat is stuck once one step of it has taken this many of its intervals, and at least this many seconds."""
 
@@ -62,6 +65,7 @@ class BeatTask:
         measured: Whether the task publishes the engine's metrics.
         unsent: Messages that the broker has not confirmed yet.
         unwritten: Database writes to apply once those messages are confirmed.
+        renew_at: When a beat must next renew the lease before it begins, in monotonic seconds.
     """
 
     engine: Engine
@@ -75,6 +79,7 @@ class BeatTask:
     retry: float = 0.0
     unwritten: Writes = field(default_factory=no_writes)
     has_lease: bool = False
+    renew_at: float = 0.0
 
 
 class BeatPublisher:
@@ -258,7 +263,13 @@ class BeatScheduler:
         return False
 
     def _beat(self, task: BeatTask, now: float) -> None:
-        more = self._send(task, now)
+        # Earlier tasks of this turn may have taken long, so ``now`` is not enough.
+        has_fresh_lease = task.has_lease and max(now, time.monotonic()) < task.renew_at
+        if not has_fresh_lease or task.unsent or task.unwritten:
+            if not self._send(task, now):
+                return
+            task.renew_at = now + FRESH_LEASE_SHARE * self._instance.lease_time
+        more = True
         while more and not self._stop.is_set():
             ctx = StoreContext(self._db)
             self._current_step = task, time.monotonic()

@@ -236,6 +236,13 @@ class TestBeats:
         made.turn(now + 60)
         assert engine.beaten == 2
 
+    def test_a_beat_with_nothing_to_write_renews_its_lease_only_every_few_seconds(self, leases):
+        engine, now = FakeEngine("alarm"), time.monotonic() + 100
+        scheduler = beats(FakePublishing(), engine, interval=2.0)
+        for seconds in (0, 2, 4, 6):
+            scheduler.turn(now + seconds)
+        assert (engine.beaten, len(leases.calls)) == (4, 2)
+
     def test_an_instance_without_the_lease_publishes_metrics_but_skips_periodic_tasks(self, servers, leases):
         leases.free = False
         publishing, engine = FakePublishing(), FakeEngine("alarm")
@@ -351,7 +358,7 @@ class TestBeats:
         scheduler, now = beats(FakePublishing(), engine), time.monotonic() + 100
         scheduler.turn(now)
         scheduler.turn(now + seconds)
-        assert engine.beaten == len(leases.calls) == expected_beats
+        assert (engine.beaten, len(leases.calls)) == (expected_beats, 1)
 
     def test_an_engine_without_a_periodic_task_publishes_metrics_and_takes_no_lease(self, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
