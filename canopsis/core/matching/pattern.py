@@ -166,6 +166,8 @@ def _reader_of(kind: type, name: str) -> Reader:
             return attrgetter(name)
         if "extra" in kind.__struct_fields__:
             return lambda subject: subject.extra.get(name, ABSENT)  # type: ignore[attr-defined]
+    if kind is dict:
+        return lambda subject: subject[name] if name in subject else _field(subject, name)  # type: ignore[index, operator]
     return lambda subject: _field(subject, name)
 
 
