@@ -1,8 +1,8 @@
-"""How much memory the Python processes of an idle site use.
+"""How much memory and CPU time the Python processes of an idle site use.
 
 Starts a broker and a database, and then the programs of a default site with `hypcontrol`. PSS divides each shared page
 among the processes that map it, so its sum is meaningful. "heap" is the part that no file backs, which does not depend
-on what else runs on the machine.
+on what else runs on the machine. The CPU time of the two servers is shown too, because polling costs them the most.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import yaml
-from figures import table
+from figures import cpu_seconds, listeners, table
 from site_of_benchmark import free_port, servers_in
 
 from canopsis.client.apiclient import Api
@@ -44,6 +44,7 @@ supervisor.rpcinterface_factory=supervisor.rpcinterface:make_main_rpcinterface
 files=etc/supervisord.d/*.conf
 """
 
+START_UP_SECONDS = 5
 CONSOLE_READS = ("/api/v1/status", "/api/v1/alarms", "/api/v1/entities")
 FIGURES = {"RSS, MB": "Rss", "PSS, MB": "Pss", "heap, MB": "Pss_Anon"}
 
@@ -84,9 +85,22 @@ def write_site(prefix: Path, source: Path, port: int) -> None:
         (prefix / name).write_text(text)
 
 
+def find_processes(prefix: Path) -> dict[int, processes.Process]:
+    running = processes.all_processes()
+    return {process.pid: process for process in running if process.environment.get(VARIABLE) == str(prefix)}
+
+
+def measure_idle_cpu(pids_by_part: dict[str, list[int]], seconds: float) -> dict[str, Any]:
+    """Stay idle, and return the CPU milliseconds that each part has used in a second."""
+    before = {part: cpu_seconds(pids) for part, pids in pids_by_part.items()}
+    time.sleep(seconds)  # noqa: TID251 - being idle is what is measured
+    used = {part: 1000 * (cpu_seconds(pids) - before[part]) / seconds for part, pids in pids_by_part.items()}
+    return {"CPU": "ms a second", **used, "all": sum(used.values())}
+
+
 def read_memory(prefix: Path) -> list[dict[str, Any]]:
     """Return a row for each process of the site."""
-    own = {each.pid: each for each in processes.all_processes() if each.environment.get(VARIABLE) == str(prefix)}
+    own = find_processes(prefix)
     rows = []
     for process in own.values():
         name = process.environment.get("SUPERVISOR_PROCESS_NAME")
@@ -101,7 +115,10 @@ def read_memory(prefix: Path) -> list[dict[str, Any]]:
     return sorted(rows, key=lambda row: row["process"])
 
 
-def measure(source: Path, broker: RabbitMQ, database: MongoDB, seconds: float) -> list[dict[str, Any]]:
+def measure(
+    source: Path, broker: RabbitMQ, database: MongoDB, seconds: float
+) -> tuple[list[dict[str, Any]], dict[str, Any]]:
+    """Return the memory of each process, and the CPU time while idle."""
     # An installed site has bytecode. Compiling it at start-up would leave its traces in the heap.
     compileall.compile_dir(source / "canopsis", quiet=1)
     with TemporaryDirectory() as folder, database.database(web.DATABASE) as db:
@@ -115,10 +132,12 @@ def measure(source: Path, broker: RabbitMQ, database: MongoDB, seconds: float) -
         try:
             subprocess.run([prefix / "bin/hypcontrol", "start"], check=True, stdout=subprocess.DEVNULL)
             eventually(lambda: [instance["state"] for instance in leases.instances(db, 30.0)] == ["running"] * 3)
-            time.sleep(seconds)  # noqa: TID251 - being idle is what is measured
+            time.sleep(START_UP_SECONDS)  # noqa: TID251 - the first beats load their state
+            servers = {"mongodb": [*listeners(database.port)], "rabbitmq": [*listeners(broker.port)]}
+            cpu = measure_idle_cpu({"canopsis": [*find_processes(prefix)], **servers}, seconds)
             for path in CONSOLE_READS * 10:
                 api.data("GET", path)
-            return read_memory(prefix)
+            return read_memory(prefix), cpu
         finally:
             subprocess.run([prefix / "bin/hypcontrol", "stop"], check=True, stdout=subprocess.DEVNULL)
 
@@ -132,9 +151,9 @@ def main() -> None:
         broker, database = servers_in(Path(folder))
         with database.running(), broker.running():
             for source in arguments.sources:
-                rows = measure(source.resolve(), broker, database, arguments.seconds)
+                rows, cpu = measure(source.resolve(), broker, database, arguments.seconds)
                 total = {"process": "total"} | {head: sum(row[head] for row in rows) for head in FIGURES}
-                print(f"{source}\n{table([*rows, total])}\n", flush=True)
+                print(f"{source}\n{table([*rows, total])}\n\n{table([cpu])}\n", flush=True)
 
 
 if __name__ == "__main__":
