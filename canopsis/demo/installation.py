@@ -152,7 +152,7 @@ def _rules_that_would_notify(db: Store, now: float) -> list[str]:
         for state in (1, 2)
     )
     alarms = chain(alarms, business_services.sample_alarms(now))
-    return sorted({loaded.rule.id for alarm in alarms for loaded in enabled.matching_ever(snapshot_alert(alarm))})
+    return sorted({loaded.id for alarm in alarms for loaded in enabled.matching_ever(snapshot_alert(alarm))})
 
 
 def send_events(api: Api, events: list[Document]) -> None:

@@ -66,7 +66,7 @@ class NotificationEngine(Engine):
         for event, alert in changed:
             senders = notified_by.setdefault(alert["alarm_id"], set())
             routing = route_change(event, alert, rules, notified_by=senders, now=ctx.now)
-            senders.update(rule.rule.id for rule in routing.send_now)
+            senders.update(rule.id for rule in routing.send_now)
             _queue_messages(routing, alert, effects, ctx.now)
             _record_decisions(routing, event, alert, effects, ctx.now)
             changes.append(routing.change)
@@ -98,7 +98,7 @@ def _feed_entries(changes: list[AlarmChange], alerts: Sequence[Alert], rules: Ru
         return [change_feed.insert_entry(change_feed.NOTICES, changes, ctx.new_id(), ctx.now)]
 
     rule_ids = {rule_id for follower in followers for rule_id in follower.matching or ()}
-    due_in = min((rule.act.after for rule in rules.rules if rule.rule.id in rule_ids), default=0.0)
+    due_in = min((rule.act.after for rule in rules.rules if rule.id in rule_ids), default=0.0)
     last = alarm_changes.insert_followers(
         followers, group_alarm_ids=group_alarm_ids, due_in=due_in, new_id=ctx.new_id(), now=ctx.now
     )
@@ -119,10 +119,10 @@ def _queue_messages(routing: Routing, alert: Alert, effects: Effects, now: float
     for rule in routing.send_now:
         outbox = effects.write.setdefault(notifications.COLLECTION, [])
         queued_at = now + len(outbox) * notifications.ORDER_STEP
-        snapshot = routing.snapshots.get(rule.rule.id, alert)
-        is_watched = rule.rule.id in routing.change.queued
+        snapshot = routing.snapshots.get(rule.id, alert)
+        is_watched = rule.id in routing.change.queued
         outbox.append(
-            notifications.build_insert(rule.rule.id, snapshot, rule.act.tells(snapshot), queued_at, watched=is_watched)
+            notifications.build_insert(rule.id, snapshot, rule.act.tells(snapshot), queued_at, watched=is_watched)
         )
 
 
@@ -130,10 +130,10 @@ def _record_decisions(routing: Routing, event: Event, alert: Alert, effects: Eff
     """Record each notification rule's decision in the event's history, and count the rule matches."""
     for outcome, rules in (("told", routing.send_now), ("met", routing.triggered)):
         for rule in rules:
-            effects.envelope.note(event, Decision(_ENGINE, outcome, rule.rule.id, ", ".join(rule.act.tells(alert))))
-            effects.rules.setdefault((KIND.name, rule.rule.id), RuleCount()).add(RuleCount(matched=1, at=now))
+            effects.envelope.note(event, Decision(_ENGINE, outcome, rule.id, ", ".join(rule.act.tells(alert))))
+            effects.rules.setdefault((KIND.name, rule.id), RuleCount()).add(RuleCount(matched=1, at=now))
     for rule, verdict in routing.held:
-        decision = Decision(_ENGINE, "held", rule.rule.id, verdict.text, verdict.reason, verdict.detail)
+        decision = Decision(_ENGINE, "held", rule.id, verdict.text, verdict.reason, verdict.detail)
         effects.envelope.note(event, decision)
 
 

@@ -15,5 +15,5 @@ def next_periods(
 ) -> Iterator[tuple[LoadedRule[MaintenanceWindow, None], Period]]:
     """Yield each maintenance window with its current or next period. Ended and invalid windows are skipped."""
     for window in windows.rules:
-        if period := failed.attempt(f"schedule of maintenance window {window.rule.id}", window.schedule.next, now):
+        if period := failed.attempt(f"schedule of maintenance window {window.id}", window.schedule.next, now):
             yield window, period

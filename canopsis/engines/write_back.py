@@ -61,7 +61,7 @@ class WriteBackEngine(Engine):
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Queue a downtime message for each new, changed or ended maintenance period. Raises StoreError."""
-        rules = {loaded.rule.id: loaded.rule for loaded in self._rules.current(ctx).rules if loaded.rule.writes_back}
+        rules = {loaded.id: loaded.rule for loaded in self._rules.current(ctx).rules if loaded.rule.writes_back}
         if not rules:
             return Effects()
         due = dict(
@@ -106,7 +106,7 @@ def _due_periods(
                 start = int(max(period.start, 0))
                 stop = int(min(period.stop, start + MAX_LENGTH))
                 for rule in rules:
-                    yield PeriodKey(rule.id, window.rule.id, start), _DuePeriod(rule, window.rule, stop)
+                    yield PeriodKey(rule.id, window.id, start), _DuePeriod(rule, window.rule, stop)
 
 
 def _can_be_sent(window: MaintenanceWindow) -> bool:

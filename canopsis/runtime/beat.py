@@ -342,13 +342,13 @@ class BeatScheduler:
             event = perf_event(name, self._instance.host, self._instance.number, time.time(), values)
             messages.append(_to_publication(event))
             task.last = after
-        instance, untold = self._instance, self._counters.sources.unpublished()
+        instance, counts = self._instance, self._counters.sources.unpublished()
         messages += [
-            _to_publication(source_event(name, instance.host, instance.number, time.time(), untold[name]))
-            for name in untold
+            _to_publication(source_event(name, instance.host, instance.number, time.time(), counts[name]))
+            for name in counts
         ]
         self._publishing.publish(messages)
-        self._counters.sources.tell(untold)
+        self._counters.sources.mark_published(counts)
 
     def _loop(self) -> None:
         while not self._stop.is_set():

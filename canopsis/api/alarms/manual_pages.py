@@ -99,7 +99,7 @@ def declare(resource: Resource, thing: ItemLookup) -> None:
     def escalate(call: Call) -> Response:
         alarm = _find_open_alarm(call, thing)
         stored = call.ask(notices.of_alarms, [alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
-        rules = {loaded.rule.id: loaded for loaded in call.site.rules.current(rule.KIND, call, fresh=True).rules}
+        rules = {loaded.id: loaded for loaded in call.site.rules.current(rule.KIND, call, fresh=True).rules}
         return _pass_on(call, "escalate", alarm=alarm, addresses=find_next_step(alarm.id, stored, rules))
 
     summary = "Open a critical alarm, and page somebody about it."

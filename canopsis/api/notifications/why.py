@@ -80,13 +80,13 @@ class _AlarmExplainer:
 
     def answer(self) -> AlarmExplanation:
         alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
-        matched_rules = {loaded.rule.id: loaded for loaded in self._rules.matching_any(alerts)}
+        matched_rules = {loaded.id: loaded for loaded in self._rules.matching_any(alerts)}
         (messages, is_truncated), events = self._messages(), self._events()
         own = {notice.rule: notice for notice in self._alarm_notices}
         record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
         matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
         notifying = [] if "rules" in withheld else [rule for rule in self._rules.rules if not rule.rule.writes_back]
-        others = [loaded for loaded in notifying if loaded.rule.id not in matching]
+        others = [loaded for loaded in notifying if loaded.id not in matching]
         return AlarmExplanation(
             alarm_id=alarm.id,
             display_name=alarm.display_name,
@@ -177,7 +177,7 @@ class _AlarmExplainer:
             return []
         known = [*waiting, *self._cause_notices]
         scenario = Scenario(
-            rules={rule.rule.id: rule for rule in self._rules.rules},
+            rules={rule.id: rule for rule in self._rules.rules},
             directory=self._directory,
             alarms=[alarm, *self._causes],
             notices=known,

@@ -102,9 +102,7 @@ def _find_matching(call: Call, alarm: Alarm) -> dict[str, Runbook]:
     if not alarm.open:
         return {}
     runbooks = call.site.rules.current(KIND, call, fresh=True)
-    return {
-        loaded.rule.id: loaded.rule for loaded in runbooks.matching_any(subjects_of(snapshot_alert(alarm)), call.now)
-    }
+    return {loaded.id: loaded.rule for loaded in runbooks.matching_any(subjects_of(snapshot_alert(alarm)), call.now)}
 
 
 def _describe(alarm: Alarm, runbook: Runbook | None, its_runs: Sequence[Run]) -> AlarmRunbook:

@@ -69,8 +69,8 @@ class CauseGraph:
     def __init__(self, rules: Rules) -> None:
         self.nodes: dict[str, AlarmNode] = {}
         self.standing: dict[str, GroupMembership] = {}
-        self._within = {rule.rule.id: rule.act.within for rule in rules.rules}
-        self._at_least = {rule.rule.id: rule.rule.at_least for rule in rules.rules}
+        self._within = {rule.id: rule.act.within for rule in rules.rules}
+        self._at_least = {rule.id: rule.rule.at_least for rule in rules.rules}
         self._offers, self._wants, self._shares = (
             _IdIndex[GroupingKey](),
             _IdIndex[GroupingKey](),

@@ -169,7 +169,7 @@ def _is_cause(rule: LoadedRule[GroupingRule, CompiledGroupingRule], alarm: Mappi
 def _keys(
     rules: list[LoadedRule[GroupingRule, CompiledGroupingRule]], alarm: Mapping[str, Any]
 ) -> tuple[GroupingKey, ...]:
-    return tuple(GroupingKey(rule.rule.id, values) for rule in rules for values in rule.act.keys(alarm))
+    return tuple(GroupingKey(rule.id, values) for rule in rules for values in rule.act.keys(alarm))
 
 
 def fields_read(rules: Rules) -> list[str]:

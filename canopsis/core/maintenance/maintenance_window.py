@@ -139,7 +139,7 @@ def find_covering_window(windows: Windows, subject: object, now: float) -> Maint
     reason = window.reason or window.description
     deciding = {window.id for window, _ in covering if window.excuses_downtime == excuses}
     is_indirect = BUSINESS_SERVICES in windows.fields and not any(
-        loaded.rule.id in deciding for loaded in windows.matching(_without_business_services(subject), now)
+        loaded.id in deciding for loaded in windows.matching(_without_business_services(subject), now)
     )
     return Maintenance(
         window.id,

@@ -216,7 +216,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
                 yield MappedItem("", _no_mapper_error(mappers, source, where=where, payload=document))
             else:
                 for result in ready.act(document, now):
-                    yield MappedItem(ready.rule.id, result, ready.rule.unique_keys)
+                    yield MappedItem(ready.id, result, ready.rule.unique_keys)
         except RecursionError:
             yield MappedItem("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
 
@@ -229,7 +229,7 @@ def _split_payload(payload: object) -> list[tuple[str, object]]:
 
 
 def _no_mapper_error(mappers: Mappers, source: str, *, where: str, payload: object) -> InvalidEvent:
-    names = [ready.rule.id for ready in mappers.rules if ready.rule.is_for(source)]
+    names = [ready.id for ready in mappers.rules if ready.rule.is_for(source)]
     if not names:
         problem, advice = f"there is no mapper for {shorten(source)}", "PUT one to /api/v1/mappers/ID"
         return InvalidEvent(where, payload, f"nothing: {problem}; {advice}", problem=problem, advice=advice)

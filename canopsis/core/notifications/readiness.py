@@ -97,7 +97,7 @@ class ReadinessCheck:
                     rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
                     gaps.append(ReadinessFinding(next(rotas, ""), "gap", start=period.start, stop=period.stop))
             if gaps:
-                yield msgspec.structs.replace(gaps[0], rule=rule.rule.id, team=team_name, later_gaps=len(gaps) - 1)
+                yield msgspec.structs.replace(gaps[0], rule=rule.id, team=team_name, later_gaps=len(gaps) - 1)
 
     def _list_teams(self, rule: ActiveRule) -> list[tuple[str, list[str]]]:
         """Return the name and the alarm owners of each team that a rule pages, or one entry if teams do not matter."""

@@ -55,6 +55,10 @@ class LoadedRule(Generic[R, A]):
     place: int
     schedule: Schedule
     document: object
+    id: str = field(init=False)
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "id", self.rule.id)  # A field is faster to read than a property.
 
     def is_active(self, now: float) -> bool:
         return self.schedule.at(now) is not None
@@ -96,7 +100,7 @@ def build_rule_set(
 
     Unchanged rules are reused from ``before``, which must have been built with the same lookup tables.
     """
-    previous_by_id = {rule.rule.id: rule for rule in before.rules} if before is not None else {}
+    previous_by_id = {rule.id: rule for rule in before.rules} if before is not None else {}
     compiled: list[LoadedRule[R, A]] = []
     refused: list[InvalidRule] = []
     for place, document in enumerate(documents):
@@ -109,7 +113,7 @@ def build_rule_set(
             )
         except InvalidRule as error:
             refused.append(error)
-    compiled.sort(key=lambda loaded: (loaded.rule.priority, loaded.rule.id))
+    compiled.sort(key=lambda loaded: (loaded.rule.priority, loaded.id))
     rules = tuple(
         loaded if loaded.place == place else replace(loaded, place=place) for place, loaded in enumerate(compiled)
     )

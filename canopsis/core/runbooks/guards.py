@@ -42,8 +42,8 @@ def find_automatic_runbooks(alert: Alert, runbooks: Runbooks, *, automation: Aut
         return []
     automatic = []
     for loaded in runbooks.matching_any(_unmuted_subjects(alert), now):
-        arming = automation.runbooks.get(loaded.rule.id)
-        is_automatic = loaded.rule.automatic is not None and automation.mode_of(loaded.rule.id) != "suspended"
+        arming = automation.runbooks.get(loaded.id)
+        is_automatic = loaded.rule.automatic is not None and automation.mode_of(loaded.id) != "suspended"
         # An alarm takes its time from its event, which many sources give in whole seconds.
         if is_automatic and arming is not None and alert["created"] >= int(max(arming.since, automation.since)):
             automatic.append(loaded.rule)
@@ -93,7 +93,7 @@ def check_launch(
         return _check_blocking_fields(alert)
     if reason := _check_alarm(alert):
         return reason
-    if not any(loaded.rule.id == run.runbook for loaded in runbooks.matching_any(_unmuted_subjects(alert), now)):
+    if not any(loaded.id == run.runbook for loaded in runbooks.matching_any(_unmuted_subjects(alert), now)):
         return "The runbook no longer matches the alarm."
     if run.labels and not _is_firing_unhandled(run.labels, alert):
         return "Its alert has ended, or somebody handles it."

@@ -100,7 +100,7 @@ class SilenceMonitor:
 
         It is empty if no such rule has ever existed.
         """
-        inactive = " ".join(rule.rule.id for rule in self._rules.rules if not rule.is_active(now))
+        inactive = " ".join(rule.id for rule in self._rules.rules if not rule.is_active(now))
         return f"{self._versions[_RULES]}/{crc32(inactive.encode())}" if self._versions[_RULES] else ""
 
     def check_entity(

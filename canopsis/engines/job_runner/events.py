@@ -54,7 +54,7 @@ class SuspensionAlarm:
 
     def update(self, runbooks: Runbooks, automation: Automation, ctx: Context) -> list[Check]:
         """Return the check that raises, changes or clears the alarm, if one is needed. Raises StoreError."""
-        names = ", ".join(rule.rule.title for rule in runbooks.rules if automation.mode_of(rule.rule.id) == "suspended")
+        names = ", ".join(rule.rule.title for rule in runbooks.rules if automation.mode_of(rule.id) == "suspended")
         if names == self._names and 0 <= ctx.now - self._checked_at < CHECK_INTERVAL:
             return []
         entity_id = id_of(SOURCE["component"], SOURCE["resource"])

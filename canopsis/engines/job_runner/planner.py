@@ -32,7 +32,7 @@ class RunPlanner:
     def plan(self, runbooks: Runbooks, automation: Automation, ctx: Context) -> None:
         """Store the missing runs. Raises StoreError."""
         since = {name: arming.since for name, arming in automation.runbooks.items() if arming.mode != "suspended"}
-        active = [rule.rule for rule in runbooks.rules if rule.rule.id in since and rule.is_active(ctx.now)]
+        active = [rule.rule for rule in runbooks.rules if rule.id in since and rule.is_active(ctx.now)]
         # When the schedule of a runbook begins, it can match an alarm that has not changed.
         if (active_ids := [run.id for run in active]) != self._active_ids:
             self._active_ids, self._revisions = active_ids, {}

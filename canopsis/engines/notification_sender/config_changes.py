@@ -48,7 +48,7 @@ class ConfigWatcher:
         # The early return cannot miss a disabled or deleted user, because that invalidates the cache of contacts too.
         inactive = ctx.ask(inactive_contacts.find_ids)
         directory_hash = _hash((declared, inactive) if inactive else declared)
-        current = AppliedConfig(directory_hash, tuple((rule.rule.id, _hash(rule.document)) for rule in rules.rules))
+        current = AppliedConfig(directory_hash, tuple((rule.id, _hash(rule.document)) for rule in rules.rules))
         applied = ctx.ask(applied_config.get)
         if applied == current:
             self._up_to_date_with = rules, declared
@@ -69,7 +69,7 @@ class ConfigWatcher:
         else:
             return None
 
-        paging = [rule for rule in rules.rules if rule.rule.id in search_for and rule.act.pages_any_match]
+        paging = [rule for rule in rules.rules if rule.id in search_for and rule.act.pages_any_match]
         writes = {notices.COLLECTION: waking, change_feed.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
         return Effects(
             write={collection: operations for collection, operations in writes.items() if operations},
@@ -85,7 +85,7 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
     changes = []
     for alarm in ctx.ask(alarms.find_for_windows, patterns, [], {*rules.fields, "state", "tags"}):
         subjects = subjects_of(alarm | {"alarm_id": alarm["_id"]})
-        matching = tuple(rule.rule.id for rule in edited if any(map(rule.matches, subjects)))
+        matching = tuple(rule.id for rule in edited if any(map(rule.matches, subjects)))
         if matching and alarm["state"] and TEST_TAG not in alarm.get("tags", ()):
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))
 

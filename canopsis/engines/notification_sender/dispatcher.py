@@ -135,7 +135,7 @@ class Dispatcher:
     ) -> tuple[set[str], Effects]:
         """Decide which notifications to send, skipping alarms that raise. Return the handled alarm ids and writes."""
         # The worker may already have used a rule that is newer than the cache.
-        rules = {rule.rule.id: rule for rule in self._rules.current(ctx, fresh=True).rules}
+        rules = {rule.id: rule for rule in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)
         # Read this before the alarms, so that their grouping is at least this recent.
         grouped_until, pending = _read_grouping_lag(now, ctx)

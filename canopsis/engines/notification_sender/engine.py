@@ -77,7 +77,7 @@ class NotificationSender(Engine):
     def _start_turns(self, now: float, ctx: Context, *, beat_began: float) -> None:
         due = ctx.ask(notifications.due_lanes, now)
         # Refresh the caches, or a newly created rule or receiver would be mistaken for a deleted one.
-        rules = {rule.rule.id: rule.act for rule in self._rules.current(ctx, fresh=bool(due)).rules}
+        rules = {rule.id: rule.act for rule in self._rules.current(ctx, fresh=bool(due)).rules}
         declared = self._directory.current(ctx, fresh=bool(due))
         settings = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT)
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)

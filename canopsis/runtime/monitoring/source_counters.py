@@ -78,7 +78,7 @@ class SourceCounts:
         with self._lock:
             return {name: dict(counts) for name, counts in self._counts.items() if self._published.get(name) != counts}
 
-    def tell(self, counts: Mapping[str, dict[CounterName, int]]) -> None:
+    def mark_published(self, counts: Mapping[str, dict[CounterName, int]]) -> None:
         """Record that these counts were published as metrics."""
         with self._lock:
             self._published |= counts

@@ -82,13 +82,13 @@ def map_message(message: Message, mappers: Mappers, gateway: str, now: float) ->
     results = list(islice(mapper.act(message, now), MAX_EVENTS + 1))
     if len(results) > MAX_EVENTS:
         too_many = InvalidEvent.over_limit("each", len(results), f"at most {MAX_EVENTS} events of a message")
-        return Mapped(mapper.rule.id, [too_many])
+        return Mapped(mapper.id, [too_many])
     for number, result in enumerate(results):
         if not isinstance(result, InvalidEvent):
             result.setdefault("timestamp", message["received"])
             result["connector"], result["connector_name"] = message["kind"], gateway
             result["event_id"] = f"{message['id']}.{number}" if number else message["id"]
-    return Mapped(mapper.rule.id, results)
+    return Mapped(mapper.id, results)
 
 
 def _find_own_mapper(message: Message, mappers: Mappers, gateway: str, now: float) -> _LoadedMapper | None:

@@ -43,7 +43,7 @@ class TeamProblems:
     cause_may_return: bool = False
 
 
-class Escalations:
+class Responsibilities:
     """Starts, pauses and ends the escalations of one notice."""
 
     def __init__(self, evaluation: Evaluation) -> None:

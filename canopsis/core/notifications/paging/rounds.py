@@ -244,7 +244,7 @@ class _Round:
         rule_ids = [*change.triggered, *change.queued]
         if change.state != 0:
             matching = (self._rules.get(rule_id) for rule_id in change.matching or ())
-            rule_ids += [rule.rule.id for rule in matching if rule is not None and rule.act.pages_any_match]
+            rule_ids += [rule.id for rule in matching if rule is not None and rule.act.pages_any_match]
         if change.to or change.request:
             rule_ids.append(BY_HAND)
         for rule_id in rule_ids:

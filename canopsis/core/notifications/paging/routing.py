@@ -79,13 +79,13 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
     triggered = [rule for rule in concerned if rule.rule.to and not rule.act.on.isdisjoint(words)]
 
     if RESOLVED in words:
-        earlier_senders = [rule for rule in rules.rules if rule.rule.id in notified_by] if notified_by else []
+        earlier_senders = [rule for rule in rules.rules if rule.id in notified_by] if notified_by else []
         send_now = _senders_of_resolution(alert, words, concerned, earlier_senders=earlier_senders, now=now)
         held = []
     else:
         send_now = _senders_of_change(alert, words, concerned, now)
-        acting = {rule.rule.id for rule in (*send_now, *triggered)}
-        silent = [rule for rule in concerned if rule.rule.id not in acting]
+        acting = {rule.id for rule in (*send_now, *triggered)}
+        silent = [rule for rule in concerned if rule.id not in acting]
         held = [(rule, explain_silence(rule, alert, now) or Verdict("unstable")) for rule in silent]
 
     writing_back = [rule for rule in matching if rule.rule.writes_back]
@@ -102,7 +102,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         elif rule.act.mode is Mode.EVERY_CHANGE and rule not in send_now and rule.is_active(now):
             send_now.append(rule)
             reporting_problem.append(rule)
-            snapshots[rule.rule.id] = {
+            snapshots[rule.id] = {
                 **alert,
                 "kind": OPENED,
                 "output": event.output,
@@ -112,15 +112,12 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         alarm_id=alert["alarm_id"],
         event_id=event.event_id,
         words=words,
-        triggered=tuple(rule.rule.id for rule in triggered),
+        triggered=tuple(rule.id for rule in triggered),
         state=alert["state"] if alert["open"] else 0,  # A cancelled alarm closes in a failing state.
         at=now,
         alone=_is_action_on_one_alarm(event),
-        matching=tuple(rule.rule.id for rule in matching if rule.act.mode is Mode.PAGING),
-        queued={
-            rule.rule.id: notification_id(rule.rule.id, alert["alarm_id"], change_id(alert))
-            for rule in reporting_problem
-        },
+        matching=tuple(rule.id for rule in matching if rule.act.mode is Mode.PAGING),
+        queued={rule.id: notification_id(rule.id, alert["alarm_id"], change_id(alert)) for rule in reporting_problem},
         from_message=str(event.extra.get(FROM_MESSAGE, "")),
         is_muted=is_muted(alert),
         opened_on=alert["entity_id"] if alert["kind"] == OPENED else "",
@@ -151,7 +148,7 @@ def _match_any_alert(alert: Alert, rules: Rules) -> list[ActiveRule]:
 
 def _match_changed_alerts(event: Event, alert: Alert, rules: Rules) -> tuple[AlertMatch, ...]:
     def find_rules(subject: Subject) -> list[str]:
-        return [rule.rule.id for rule in rules.matching_ever(subject)]
+        return [rule.id for rule in rules.matching_ever(subject)]
 
     is_resolved = isinstance(event, Resolve) and event.is_manual
     return tuple(
@@ -169,9 +166,7 @@ def _find_newly_matching(alert: Alert, matches: Sequence[AlertMatch], rules: Rul
     candidates = [
         rule
         for rule in rules.rules
-        if rule.rule.id in rule_ids
-        and not rule.act.pages_any_match
-        and (OPENED in rule.act.on or rule.act.reports_worse)
+        if rule.id in rule_ids and not rule.act.pages_any_match and (OPENED in rule.act.on or rule.act.reports_worse)
     ]
     if not candidates:
         return []

@@ -37,7 +37,7 @@ from canopsis.core.notifications.paging.notice import (
     Progress,
     notice_id,
 )
-from canopsis.core.notifications.paging.responsibility import Escalations
+from canopsis.core.notifications.paging.responsibility import Responsibilities
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT, Waits
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
@@ -117,11 +117,11 @@ class _Transition:
         self._evaluation, self._followers, self._alerts = evaluation, evaluation.followers, evaluation.alerts
         self._notice, self._rule, self._situation = evaluation.notice, evaluation.rule, evaluation.situation
         self._alarm, self._now = self._situation.alarm, self._situation.now
-        self._waits, self._escalations = Waits(evaluation), Escalations(evaluation)
+        self._waits, self._responsibilities = Waits(evaluation), Responsibilities(evaluation)
 
     def run(self) -> list[Escalator]:
         notice = self._notice
-        self._escalations.resume_or_expire()
+        self._responsibilities.resume_or_expire()
 
         # Escalations that owe only one page continue even while the alarm's other escalations are held.
         single_runs = [run for run in notice.runs if SINGLE_PAGE in (run.owners or ())]
@@ -133,12 +133,12 @@ class _Transition:
             escalators = self._escalate()
         if self._alerts is not None:
             self._alerts.set_timers()
-            escalators += self._escalations.deliver_single_pages(self._alerts, single_runs)
+            escalators += self._responsibilities.deliver_single_pages(self._alerts, single_runs)
         return escalators
 
     def _escalate(self) -> list[Escalator]:
         notice = self._notice
-        self._escalations.apply_mute_changes()
+        self._responsibilities.apply_mute_changes()
         own_hold = self._waits.find_own_hold()
         group_hold = self._waits.find_group_hold(own_hold) if self._followers else None
         for hold in (own_hold, group_hold):
@@ -152,12 +152,12 @@ class _Transition:
             self._hold(group_hold or own_hold)
             return []
 
-        teams = self._escalations.group_by_team(own_hold, include_followers=group_hold is None)
+        teams = self._responsibilities.group_by_team(own_hold, include_followers=group_hold is None)
         if any(team.active for team in teams.values()) and (grouping_hold := self._waits.find_grouping_hold()):
             self._hold(grouping_hold)
             return []
 
-        escalators = self._escalations.update_runs(teams)
+        escalators = self._responsibilities.update_runs(teams)
         if not escalators:
             self._hold(own_hold or Verdict("ok"))
             return []

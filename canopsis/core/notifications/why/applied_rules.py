@@ -89,7 +89,7 @@ def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> It
     for loaded in rules.delays.matching_any(subjects_of(structs.asdict(alarm)), now):
         delayed_until, until = (None, until) if loaded.act.problem is None else (until, None)
         yield AppliedRule(
-            delay_rule.KIND.name, loaded.rule.id, "matches" if delayed_until is None else "marks", delayed_until
+            delay_rule.KIND.name, loaded.id, "matches" if delayed_until is None else "marks", delayed_until
         )
     if (first := next(rules.flapping.matching(alarm, now), None)) is not None:
-        yield AppliedRule(flapping_rule.KIND.name, first.rule.id, "matches")
+        yield AppliedRule(flapping_rule.KIND.name, first.id, "matches")

@@ -62,15 +62,15 @@ def diagnose(
         _diagnose_rule(
             missed,
             rule,
-            notices=[notice for notice in notices if notice.rule == rule.rule.id],
-            saved_at=(rules_saved_at or {}).get(rule.rule.id, -inf),
+            notices=[notice for notice in notices if notice.rule == rule.id],
+            saved_at=(rules_saved_at or {}).get(rule.id, -inf),
             now=now,
         )
         for rule in matching
         if rule.act.mode is not Mode.FORWARDING and not rule.rule.writes_back and not rule.rule.is_feed
     ]
     if not diagnoses:
-        return next((Diagnosis("feed", rule.rule.id) for rule in matching if rule.rule.is_feed), Diagnosis("no_rule"))
+        return next((Diagnosis("feed", rule.id) for rule in matching if rule.rule.is_feed), Diagnosis("no_rule"))
 
     most_urgent = min(
         diagnoses, key=lambda diagnosis: (diagnosis.deadline or inf, diagnosis.until or inf, diagnosis.rule)
@@ -102,7 +102,7 @@ def _find_tracked(missed: MissedAlarm, notices: Iterable[Notice]) -> list[Tracke
 def _diagnose_rule(
     missed: MissedAlarm, rule: ActiveRule, *, notices: Sequence[Notice], saved_at: float, now: float
 ) -> Diagnosis:
-    alarm, cause, rule_id = missed.alarm, missed.cause, rule.rule.id
+    alarm, cause, rule_id = missed.alarm, missed.cause, rule.id
     own_notice = next((notice for notice in notices if notice.alarm_id == alarm.id), None)
 
     period = rule.schedule.next(now)

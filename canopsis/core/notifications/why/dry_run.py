@@ -85,14 +85,14 @@ def problem_started_at(alarm: Alarm) -> float:
 
 def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[RuleDryRun]:
     """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
-    with_recipients = {rule.rule.id: rule for rule in rules if rule.rule.to}
+    with_recipients = {rule.id: rule for rule in rules if rule.rule.to}
     alarms = [alarm for alarm in (inputs.alarm, inputs.cause) if alarm is not None]
     scenario = Scenario(with_recipients, inputs.directory, alarms)
     predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
     alert = snapshot_alert(inputs.alarm)
     for rule in rules:
         chosen, subject = _choose_alert(rule, inputs.alarm, alert)
-        of_rule = [finding for finding in predicted if finding.rule == rule.rule.id]
+        of_rule = [finding for finding in predicted if finding.rule == rule.id]
         yield _DryRun(rule, inputs, alert=subject, predicted=of_rule, chosen=chosen).run()
 
 
@@ -120,14 +120,14 @@ def _forwards_single_actions(rule: ActiveRule) -> bool:
 def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
     """Build the alarm changes for a dry run: the start of the problem, and the operator actions that rules report."""
     alarm, forwarding_rules = inputs.alarm, [rule for rule in rules if _is_forwarding(rule)]
-    problem_rule_ids = tuple(rule.rule.id for rule in rules if not _is_forwarding(rule))
+    problem_rule_ids = tuple(rule.id for rule in rules if not _is_forwarding(rule))
     state = alarm.state if alarm.open else 0
     changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), state, inputs.since)]
     if state and alarm.alerts:
         snapshot = snapshot_alert(alarm)
 
         def find_rules(subject: Subject) -> list[str]:
-            return [rule.rule.id for rule in rules if rule.matches(subject)]
+            return [rule.id for rule in rules if rule.matches(subject)]
 
         changes = [
             msgspec.structs.replace(
@@ -185,9 +185,7 @@ class _DryRun:
         return RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=["ack", "ackremove"], stages=stages, plan=[])
 
     def _stage_result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
-        findings = [
-            verdict_at(self.ready.rule.id, self.inputs.now, verdict) for verdict in verdicts if verdict is not None
-        ]
+        findings = [verdict_at(self.ready.id, self.inputs.now, verdict) for verdict in verdicts if verdict is not None]
         return StageResult(stage, not findings, findings)
 
     def _hold_stages(self) -> Iterator[StageResult]:
