@@ -21,9 +21,10 @@ from canopsis.core.notifications.write_back import WINDOW
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.team import Team
-from canopsis.engines.notification_sender import reports, safety_summary, shift_notices, tickets
+from canopsis.engines.notification_sender import reports, shift_notices, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
+from canopsis.engines.notification_sender.message_kinds import REPORT, SHIFT_NOTICE, find_kind
 from canopsis.engines.notification_sender.optional_parts import OptionalParts
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import CLAIM_SECONDS, BatchedOutbox, TurnProgress, TurnRequest
@@ -197,7 +198,7 @@ class DeliveryTurn:
 
     def _resolve_channel(self) -> _Channel:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
-        if shift_notices.is_shift_notice(self.lane.name):
+        if find_kind(self.lane.name) is SHIFT_NOTICE:
             return _Channel(shift_notices.build_relay(self._snapshot.receiver, self._stored), Settings(), None)
         if self.lane.field == "receiver" and (contact_id := account_contact_id(self.lane.name)):
             return self._resolve_account_channel(contact_id)
@@ -258,7 +259,7 @@ class DeliveryTurn:
             if (receiver := self._snapshot.receiver(name)) is None:
                 raise DeliveryError(f"there is no receiver {name}; create it, or change the rule", again=True)
             return receiver
-        if reports.is_report(name):
+        if find_kind(name) is REPORT:
             return reports.receiver_of(name, self._stored)
         if name not in self._snapshot.rules:
             raise DeliveryError(f"there is no active rule {name}; enable it to send this notification", again=True)
@@ -364,12 +365,8 @@ class DeliveryTurn:
 
     def _message(self, claimed: ClaimedNotification) -> Message:
         """Render an outbox entry into a message with links."""
-        if reports.is_report(claimed.rule):
-            return reports.message_of(claimed, self._snapshot.links)
-        if shift_notices.is_shift_notice(claimed.rule):
-            return shift_notices.message_of(claimed, self._snapshot.links)
-        if safety_summary.is_summary(claimed.rule):
-            return safety_summary.message_of(claimed, self._snapshot.links)
+        if (kind := find_kind(claimed.rule)) is not None:
+            return kind.build_message(claimed, self._snapshot.links)
         if WINDOW in claimed.alert:
             return Message(claimed.id, claimed.rule, (WINDOW,), claimed.subject, None, claimed.alert)
         message = message_of(claimed) if claimed.folded else self._render(claimed)

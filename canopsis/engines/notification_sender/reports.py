@@ -16,10 +16,6 @@ from canopsis.store.notifications import ClaimedNotification
 from canopsis.store.reports.mails import REPORT
 
 
-def is_report(rule: str) -> bool:
-    return rule.startswith(OUTBOX_PREFIX)
-
-
 def receiver_of(rule: str, lookup: Lookup) -> Receiver:
     """Return a mail receiver for a report schedule's recipients. Raises DeliveryError if the schedule was deleted."""
     schedule_id = rule.removeprefix(OUTBOX_PREFIX)

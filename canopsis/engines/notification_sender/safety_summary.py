@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from canopsis.core import safety_check
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.notifications.messages.message import Message
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.store.notifications import ClaimedNotification
-
-
-def is_summary(rule: str) -> bool:
-    return rule == safety_check.RULE
 
 
 def message_of(claimed: ClaimedNotification, links: LinkBuilder) -> Message:

@@ -11,17 +11,13 @@ from dataclasses import replace
 
 from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.recipients.receiver import Receiver
-from canopsis.core.notifications.shift_notices import OUTBOX_PREFIX, QUIET_NOTIFIERS
+from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers import mail
 from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, TicketReceipt, notifier_of
 from canopsis.store.notifications import ClaimedNotification
 from canopsis.store.notifications.shift_notices import SHIFT
-
-
-def is_shift_notice(rule: str) -> bool:
-    return rule.startswith(OUTBOX_PREFIX)
 
 
 def build_relay(find_receiver: Callable[[str], Receiver | None], lookup: Lookup) -> Notifier:

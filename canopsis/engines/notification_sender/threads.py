@@ -9,8 +9,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from typing import NamedTuple
 
-from canopsis.engines.notification_sender import reports
 from canopsis.engines.notification_sender.delivery import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
+from canopsis.engines.notification_sender.message_kinds import REPORT, find_kind
 from canopsis.notifiers import mail
 from canopsis.store.notifications import Lane
 
@@ -119,7 +119,7 @@ class DeliveryPool:
 def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:
     """Return the kind of notifier (such as mail) for a message queue, or "" if its receiver or rule was deleted."""
     if lane.field == "rule":
-        if reports.is_report(lane.name):
+        if find_kind(lane.name) is REPORT:
             return mail.NOTIFIER.kind
         return snapshot.rules[lane.name].rule.notifier if lane.name in snapshot.rules else ""
     receiver = snapshot.receiver(lane.name)

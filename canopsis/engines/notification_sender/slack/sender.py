@@ -18,7 +18,7 @@ from canopsis.core.notifications.recipients.directory import Directory, owners_o
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.on_call.contact import Contact
-from canopsis.engines.notification_sender import safety_summary
+from canopsis.engines.notification_sender.message_kinds import SAFETY_SUMMARY, find_kind
 from canopsis.engines.notification_sender.slack.layout import alarm_buttons, describe_state, digest_buttons
 from canopsis.errors import DeliveryError, SlackError
 from canopsis.notifiers.chat._slack_client import PostedMessage, SlackClient
@@ -66,7 +66,7 @@ class SlackSender:
         client = SlackClient(destination.app)
         is_page = message.needs_attention or message.context.occasion != "update"
         user_ids = self._find_mentions(message, destination) if is_page else []
-        is_summary = message.folded or safety_summary.is_summary(message.rule)
+        is_summary = message.folded or find_kind(message.rule) is SAFETY_SUMMARY
         alarm = None if is_summary else self.ctx.ask(find_current_alarm, message.alert["alarm_id"])
         if alarm is None:
             post = build_post(message, user_ids=user_ids, buttons=self._build_digest_buttons(message))
