@@ -860,3 +860,55 @@ def test_an_acknowledged_follower_owes_no_page_to_those_who_were_paged_about_its
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_the_end_of_a_window_on_an_alert_sends_nothing_while_its_cause_is_in_another():
+    assert_guarantee_holds(
+        Report(at("11:53:59.1"), "sw1-h2", CRITICAL),
+        Report(
+            at("11:57:11"),
+            "sw1-h2/app3",
+            CRITICAL,
+            key="alert15",
+            format="alertmanager",
+            replica="b",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("11:57:11"),
+        ),
+        Report(
+            at("11:57:38.1"),
+            "sw1-h2/app3",
+            WARNING,
+            key="alert14",
+            format="alertmanager",
+            team="net",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("11:57:38.1"),
+        ),
+        Report(at("11:58:59.5"), "sw1-h2", WARNING),
+        Window(at("11:59:28"), at("12:26:50"), "sw1-h2", host_only=True),
+        Window(at("12:00:19"), at("12:08:21"), "", label="monitor:staging"),
+        Report(
+            at("12:01:00.9"),
+            "sw1-h2/app3",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            replica="a",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("12:01:00.9"),
+        ),
+        Report(at("12:01:03.3"), "sw1-h2", CRITICAL),
+        Report(
+            at("12:03:47.8"),
+            "sw1-h2/app3",
+            CRITICAL,
+            key="alert8",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),), ack_timeout=1200),),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+        rotas=(Rota("ops", ("alice", "bob"), 7200), Rota("dba", ("dave", "erin"), 14400)),
+    )

@@ -236,8 +236,10 @@ class AlertClocks:
 
     def _stays_muted_with_group(self, tracked: TrackedAlert, match: AlertMatch) -> bool:
         """Whether a mute of its group still covers an unchanged alert that was paged apart from that group."""
-        situation = self._situation
-        muted_at = None if situation.cause is None else holds.last_mute_time(situation.cause)
+        situation, cause = self._situation, self._situation.cause
+        if cause is None:
+            return False
+        muted_at = situation.now if cause.maintenance is not None else holds.last_mute_time(cause)
         was_paged_as_it_is = situation.is_independent and tracked.is_reported and match.state == tracked.state
         return was_paged_as_it_is and max(tracked.changed_at, situation.joined_at(self._notice)) <= (muted_at or 0.0)
 
