@@ -273,10 +273,11 @@ class Escalator:
             return True
         # The page may have been about another alert, which has ended or improved since.
         was_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity or page.at < self.notice.worsened_at
-        known_ids = {tracked.id for tracked in self.notice.alerts if tracked.joined_at <= page.at}
+        if not was_milder or page.at >= self._news_at:
+            return False
         # The alerts that have joined since the page are left to the summary.
-        known = (problem for problem in self.problems if problem.alert_id in known_ids)
-        return was_milder and any(page.at < problem.news_at for problem in known)
+        known_ids = {tracked.id for tracked in self.notice.alerts if tracked.joined_at <= page.at}
+        return any(page.at < problem.news_at for problem in self.problems if problem.alert_id in known_ids)
 
     def _has_alert_joined(self, page: Page) -> bool:
         return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
@@ -446,9 +447,8 @@ class Escalator:
         has_keys = any(alert.fingerprint for alert in self._situation.alarm.alerts)
         has_joined = has_keys and page is not None and self._has_alert_joined(page)
         # If the first page was still on its way at the acknowledgement, the escalation does not count as resumed.
-        follows_ack = context.resumed_after == "acknowledged" or (
-            context.occasion == "problem" and self._has_acknowledged_alert
-        )
+        follows_early_ack = context.occasion == "problem" and self._has_acknowledged_alert
+        follows_ack = context.resumed_after == "acknowledged" or follows_early_ack
         if has_joined and follows_ack and len(self._situation.alarm.alerts) > 1:
             # The alert that ended the acknowledgement is the first to join, so further ones share a summary.
             context = structs.replace(context, occasion="new_alerts")

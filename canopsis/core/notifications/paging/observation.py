@@ -52,7 +52,8 @@ def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, sit
     now = situation.now
     # The sender may have stopped while the page was still owed.
     first_input_at = min([notice.wake_at or inf, *(change.at for change in situation.changes)])
-    is_late = (notice.was_due and has_come_due) or first_input_at <= notice.owed_until < now
+    was_owed_then = notice.owed_until > 0 and first_input_at <= notice.owed_until < now
+    is_late = was_owed_then or (notice.was_due and has_come_due)
     if notice.under:
         # The cause has the page, unless the alarm leaves its group before anybody was reached.
         is_late = situation.alarm.cause is None and notice.was_due and not notice.is_reported
@@ -62,7 +63,7 @@ def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, sit
     if has_begun or notice.unmuted_at is None:
         notice.owed_until = 0.0
     elif notice.is_failing and due_at <= now < repair_ends_at and rule.is_active(due_at):
-        # The repair may help only for a few minutes.
+        # The check may recover during the repair, and fail again just after the hours have ended.
         notice.owed_until = repair_ends_at + RECOVERY_TIME
     elif is_late and not rule.is_active(now + MAX_CAUSE_WAIT):
         notice.owed_until = now + MAX_CAUSE_WAIT
