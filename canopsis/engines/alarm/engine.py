@@ -305,6 +305,10 @@ class AlarmEngine(Engine):
                 known.last_ok = newest.timestamp
                 if newest.alert_starts and known.alarm is None:
                     known.unseen_alert = newest.alert_fingerprint, newest.alert_starts
+        # If the newest check failed and no alarm is open, somebody has closed its alarm, which knew the last OK.
+        closed = [entity for entity, newest in results.items() if newest.state and self._memory[entity].alarm is None]
+        for entity, last_ok in (ctx.ask(alarms.last_ok_times, closed) if closed else {}).items():
+            self._memory[entity].earlier_ok = last_ok
 
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""

@@ -98,6 +98,13 @@ def last_failure_clocks(db: Store, entity_ids: Sequence[str]) -> dict[str, list[
     return msgspec.convert(_read_from_newest(db, entity_ids, "failure_clocks"), dict[str, list[FailureClock]])
 
 
+def last_ok_times(db: Store, entity_ids: Sequence[str]) -> dict[str, float]:
+    """Return when each entity was last OK before its newest alarm, if that alarm knew it. Raises StoreError."""
+    stored = _read_from_newest(db, entity_ids, "last_ok")
+    # A damaged time must not keep the next alarm from opening.
+    return {entity_id: last_ok for entity_id, last_ok in stored.items() if isinstance(last_ok, int | float)}
+
+
 def _read_from_newest(db: Store, entity_ids: Sequence[str], field: str) -> Document:
     stages: list[Document] = [
         {"$match": {"entity_id": {"$in": list(entity_ids)}}},

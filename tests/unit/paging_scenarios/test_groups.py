@@ -20,6 +20,7 @@ from tests.paging_simulator.scenario import (
     SaveRule,
     Step,
     Window,
+    WorkerRestart,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
 
@@ -911,4 +912,65 @@ def test_the_end_of_a_window_on_an_alert_sends_nothing_while_its_cause_is_in_ano
         rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),), ack_timeout=1200),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob"), 7200), Rota("dba", ("dave", "erin"), 14400)),
+    )
+
+
+def test_a_restarted_worker_knows_from_a_resolved_alarm_that_its_check_was_ok_after_its_host_failed():
+    assert_guarantee_holds(
+        Report(at("11:49:20"), "sw2", CRITICAL),
+        Report(
+            at("11:54:04"),
+            "sw2-h0/app3",
+            OK,
+            key="alert4",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("11:55:07"),
+            "sw2-h0/app3",
+            WARNING,
+            key="alert5",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("11:57:56"), "sw2-h0/app3", "resolve"),
+        WorkerRestart(at("11:58:12.325")),
+        Report(
+            at("11:58:29"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:03:09"),
+        ),
+        Restart(at("11:59:24"), at("12:09:46")),
+        Report(
+            at("12:01:59"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:06:39"),
+        ),
+        Report(
+            at("12:06:39"),
+            "sw2-h0/app3",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("11:58:29"),
+            expires=at("12:11:19"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
     )
