@@ -281,3 +281,16 @@ def test_a_restart_that_follows_a_gap_and_a_repair_does_not_delay_the_next_step(
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_a_failed_chat_does_not_rely_on_a_page_from_an_earlier_critical_spell():
+    assert_guarantee_holds(
+        Report(at("13:56:10"), "sw1-h1/disk", CRITICAL),
+        Report(at("14:26:56.1"), "sw1-h1/disk", WARNING),
+        Outage(at("14:28:15"), at("16:45:58"), "pager", rejects=False),
+        Outage(at("14:28:15"), at("16:45:58"), "ops-chat", rejects=True),
+        SaveRule(at("14:28:15.2"), Rule("rule3", to=("ops-chat",), states=(CRITICAL, UNKNOWN))),
+        Report(at("14:46:48.8"), "sw1-h1/disk", CRITICAL),
+        rules=(Rule("rule1", to=("pager",), after=30, hours=(at("08:00:00"), at("18:00:00")), broken_template=True),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )

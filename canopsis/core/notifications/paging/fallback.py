@@ -79,9 +79,10 @@ def _uncovered_alarms(
         # A chat room or a feed stands in only for a feed. A page by hand, which may have gone to anybody, never does.
         can_stand_in = other.names_people or escalator.rule.rule.is_feed
         if other.reach in by and can_stand_in and other.run.request is None:
-            # A rule that does not report a worse state has not reached anybody with it.
-            needs_present_state = escalator.rule.reports_worse or escalator.notice.began_at > other.notice.began_at
-            is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.rule.reports_worse
+            # The other rule's page may be older than this problem, or than a worse state that it does not report.
+            misses_worse_state = escalator.rule.reports_worse and not other.rule.reports_worse
+            began_later = escalator.notice.began_at > other.notice.began_at
+            is_outdated = other.reach is Reach.REACHED and (misses_worse_state or began_later)
             outdated = other.unreported_problems(since=escalator.notice.began_at) if is_outdated else ()
             for problem in (problem for problem in other.problems if problem not in outdated):
                 # A follower can have alerts for several teams, each with its own escalation under this rule. Reaching
