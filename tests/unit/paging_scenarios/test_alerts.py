@@ -2337,3 +2337,66 @@ def test_an_alert_keeps_its_step_if_a_window_on_another_alert_begins_during_its_
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_a_summary_that_waits_as_the_hours_end_is_sent_although_another_recipient_has_the_alert():
+    assert_guarantee_holds(
+        Outage(at("16:25:18"), at("17:39:30"), "web-chat", rejects=False),
+        Report(
+            at("16:28:04"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert12",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("16:28:04"),
+        ),
+        Report(
+            at("16:29:00"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert10",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:00"),
+        ),
+        Report(
+            at("16:29:25"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert11",
+            format="alertmanager",
+            replica="b",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:25"),
+        ),
+        Report(
+            at("16:33:09"),
+            "sw2-h1/app0",
+            OK,
+            key="alert10",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("16:29:00"),
+        ),
+        Report(
+            at("16:34:53"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("16:34:53"),
+        ),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("01:00:00"), at("16:39:00")),
+            ),
+        ),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+    )

@@ -5,11 +5,13 @@ from __future__ import annotations
 from math import inf
 
 from canopsis.core.notifications.paging import holds
-from canopsis.core.notifications.paging.evaluation import Evaluation
+from canopsis.core.notifications.paging.escalation_and_handover import ALERT_SUMMARY_INTERVAL
+from canopsis.core.notifications.paging.evaluation import Evaluation, Owners
 from canopsis.core.notifications.paging.notice import (
     RECOVERY_TIME,
     EscalationRun,
     Muting,
+    TrackedAlert,
     notice_id,
     notified_destinations,
 )
@@ -174,9 +176,19 @@ class Waits:
         for tracked in (tracked for tracked in self._alerts.find_due() if paged_at < tracked.news_at):
             has_steps_left = tracked.progress is not None and tracked.progress.step + 1 < len(rule.act.steps)
             fell_due_at = max(tracked.changed_at, tracked.since + self._evaluation.after)
-            if has_steps_left or (not tracked.is_reported and rule.is_active(fell_due_at)):
+            lacks_page = not tracked.is_reported or self._awaits_summary(tracked, self._alerts.owners_of(tracked))
+            if has_steps_left or (lacks_page and rule.is_active(fell_due_at)):
                 return True
         return False
+
+    def _awaits_summary(self, tracked: TrackedAlert, owners: Owners) -> bool:
+        """Whether one of an alert's recipients will learn of it only from their next summary."""
+        names = {name for run in self._notice.runs if run.serves(owners) for name in run.audience}
+        return any(
+            recipient.page.at < tracked.news_at <= recipient.alerts_named_at + ALERT_SUMMARY_INTERVAL
+            for recipient in self._notice.recipients
+            if recipient.name in names and recipient.page is not None
+        )
 
     def _wait_for_cause(self) -> Verdict | None:
         """Return a reason to delay the first page about the alarms grouped under this root cause, or None.
