@@ -2400,3 +2400,23 @@ def test_a_summary_that_waits_as_the_hours_end_is_sent_although_another_recipien
         ),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
     )
+
+
+def test_an_alert_that_a_page_by_hand_named_as_a_warning_is_paged_when_it_is_critical_again():
+    assert_guarantee_holds(
+        Report(
+            at("05:22:11"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+        ),
+        Repair(at("05:22:11"), "sw1-h0/app0", at("05:28:11"), "succeeded", at("05:24:41")),
+        Report(at("05:24:21.2"), "sw1-h0/app0", CRITICAL),
+        Report(at("05:24:29.7"), "sw1-h0/app0", WARNING),
+        PageByHand(at("05:26:23.15"), "sw1-h0/app0"),
+        Report(at("05:28:54"), "sw1-h0/app0", CRITICAL),
+        rules=(Rule("rule0", to=("ops-chat",), repeat=1800, ack_timeout=1200),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        fallback=("contact:boss", "ops-chat"),
+    )

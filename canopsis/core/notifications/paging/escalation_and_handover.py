@@ -434,8 +434,8 @@ class Escalator:
                 waiting_since=self._waiting_since(recipient),
             )
 
-        if self.notice.alerts and page.at == self._now:
-            self._forget_unreported_states(recipient.page)
+        if self.notice.alerts:
+            self._forget_unreported_states(page, previous=recipient.page)
         if page.result is DeliveryResult.DELIVERED:
             recipient.delivered = page
         elif not recipient.is_current:
@@ -464,13 +464,15 @@ class Escalator:
             context = structs.replace(context, past=PastProblem(worst.worst_state, worst.observed_at - worst.since))
         return context
 
-    def _forget_unreported_states(self, page: Page | None) -> None:
-        """Reset the worst state of the alerts that a new page names. ``page`` is its recipient's previous page."""
+    def _forget_unreported_states(self, page: Page, *, previous: Page | None) -> None:
+        """Reset the worst state of the alerts that a page names. ``previous`` is its recipient's previous page."""
         alert_ids = {problem.alert_id for problem in self.problems}
+        # A page that another rule sent a moment ago does not show the states that have changed since.
+        changed_ids = {alert.id for alert in self._situation.alarm.alerts if alert.state_since > page.at}
         for tracked in self.notice.alerts if len(self._situation.alarm.alerts) > 1 else ():
             is_waiting = not tracked.was_due and tracked.mute is None
-            is_named = tracked.is_firing and (tracked.id in alert_ids or is_waiting)
-            if is_named and (page is None or page.at < tracked.news_at):
+            is_named = tracked.is_firing and (tracked.id in alert_ids or is_waiting) and tracked.id not in changed_ids
+            if is_named and (previous is None or previous.at < tracked.news_at):
                 # This recipient never learns of an earlier, worse state, so a return to it needs a page.
                 tracked.worst_state = tracked.state
 
