@@ -2420,3 +2420,28 @@ def test_an_alert_that_a_page_by_hand_named_as_a_warning_is_paged_when_it_is_cri
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         fallback=("contact:boss", "ops-chat"),
     )
+
+
+def test_the_safety_check_waits_for_the_page_after_the_repair_of_an_alarm_from_a_slow_clock():
+    assert_guarantee_holds(
+        Report(at("07:59:52.3"), "sw1-h0/http", CRITICAL),
+        Outage(at("08:09:58"), at("08:44:36"), "web-chat", rejects=True),
+        Outage(at("08:09:58"), at("08:44:36"), "ops-chat", rejects=True),
+        Report(
+            at("08:12:56.6"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            sender="slow2",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            lag=3600,
+        ),
+        Repair(at("08:12:56.6"), "sw1-h0/app0", at("08:18:56.6"), "succeeded", at("08:13:36.6")),
+        rules=(
+            Rule(
+                "rule0", to=("alarm:team", "ops-chat"), after=30, escalate=(Step(600, ("contact:boss",)),), repeat=3600
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )

@@ -142,7 +142,10 @@ def _diagnose_rule(
     news_times = (tracked.news_at for tracked in tracked_alerts)
     due_at = max(lasted_at, held_until, period.start, saved_at, first_seen_at, *step_times, *news_times)
     may_be_waiting = reason == "stuck" or alarm.cause is not None or has_joined_later or len(alarm.alerts) > 1
-    return Diagnosis(reason, rule_id, deadline=due_at + (WAITING_PATIENCE if may_be_waiting else DELIVERY_PATIENCE))
+    deadline = due_at + (WAITING_PATIENCE if may_be_waiting else DELIVERY_PATIENCE)
+    # An alarm from a slow clock is listed at once, so its page may still follow a repair.
+    repair_ends = (finding.until for finding in findings if finding.reason == "repair" and finding.until)
+    return Diagnosis(reason, rule_id, deadline=max(deadline, max(repair_ends, default=-inf) + DELIVERY_PATIENCE))
 
 
 def _reports_last_state_change(missed: MissedAlarm, rule: ActiveRule, saved_at: float) -> bool:
