@@ -974,3 +974,36 @@ def test_a_restarted_worker_knows_from_a_resolved_alarm_that_its_check_was_ok_af
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
     )
+
+
+def test_an_earlier_page_of_another_rule_does_not_cover_the_new_alert_of_a_follower():
+    assert_guarantee_holds(
+        Outage(at("03:05:31"), at("03:33:01"), "ops-chat", rejects=True),
+        Report(at("03:07:36.8"), "sw1-h0", CRITICAL),
+        Report(
+            at("03:12:46.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("03:12:46.1"),
+        ),
+        Report(at("03:16:12.2"), "sw1-h0/app0", WARNING),
+        rules=(
+            Rule(
+                "rule0",
+                to=("ops-chat",),
+                states=(CRITICAL,),
+                escalate=(Step(300, ("rota:ops",)),),
+                label="monitor:prod",
+                broken_template=True,
+            ),
+            Rule("rule1", to=("ops-chat",), after=30),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 43200),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )

@@ -71,10 +71,12 @@ def _uncovered_alarms(
     """
     if escalator.reach in by:
         return set()
-    unreported = {(problem.alarm_id, problem.alert_id) for problem in escalator.unreported_problems()}
+    problems = escalator.unreported_problems()
+    unreported = {(problem.alarm_id, problem.alert_id) for problem in problems}
     if escalator.names_people or escalator.rule.rule.notifier in PAGER_NOTIFIERS:
         return {alarm_id for alarm_id, _ in unreported}
 
+    joined_at = {problem.alarm_id: problem.joined_at for problem in problems}
     for other in escalators:
         # A chat room or a feed stands in only for a feed. A page by hand, which may have gone to anybody, never does.
         can_stand_in = other.names_people or escalator.rule.rule.is_feed
@@ -88,6 +90,9 @@ def _uncovered_alarms(
                 # A follower can have alerts for several teams, each with its own escalation under this rule. Reaching
                 # one team does not cover the alerts of another.
                 if other.notice is escalator.notice and problem.alarm_id != situation.alarm.id:
+                    continue
+                # The follower may have gained an alert that the other rule does not match.
+                if problem.joined_at < joined_at.get(problem.alarm_id, 0.0):
                     continue
                 unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}
     alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over
