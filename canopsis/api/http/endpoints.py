@@ -74,12 +74,12 @@ class ItemLookup:
         document = call.ask(self.get, call.path[self.segment], *extra_args)
         return document if document is not None and self.is_in_scope(call, document) else None
 
-    def is_in_scope(self, call: Call, stored: Document) -> bool:
+    def is_in_scope(self, call: Call, found: Document) -> bool:
         if self.is_visible is not None:
-            return self.is_visible(call, stored)
+            return self.is_visible(call, found)
         if self.lies_in is not None and call.scope is not None:
-            return self.lies_in(call.scope, stored)
-        return not self.entity or call.reaches(stored[self.entity])
+            return self.lies_in(call.scope, found)
+        return not self.entity or call.reaches(found[self.entity])
 
     def find(self, call: Call) -> Document:
         """Return the item in the request path. Raises RequestError (404) if it is missing or hidden, and StoreError."""
