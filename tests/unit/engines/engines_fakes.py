@@ -35,6 +35,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.find_due: "due_alarms",
     alarms.find_for_windows: "coverable_alarms",
     alarms.last_failure_clocks: "last_failure_clocks",
+    alarms.last_ok_times: "last_ok_times",
     alarms.last_swings: "last_swings",
     alarms.with_timers: "mistimed_alarms",
     alarm_steps.steps_of_events: "older_steps",
@@ -170,6 +171,11 @@ class FakeContext:
     def last_failure_clocks(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_failure_clocks", *entity_ids)
         return {alarm.entity_id: alarm.failure_clocks for alarm in self.resolved if alarm.entity_id in entity_ids}
+
+    def last_ok_times(self, entity_ids: Sequence[str]) -> dict[str, float]:
+        self._read("last_ok_times", *entity_ids)
+        resolved = [alarm for alarm in self.resolved if alarm.entity_id in entity_ids]
+        return {alarm.entity_id: alarm.last_ok for alarm in resolved if alarm.last_ok is not None}
 
     def last_swings(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_swings", *entity_ids)
