@@ -84,6 +84,10 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     seen = known
     if alarm.state_lock is not None and known.seen_state:
         seen = structs.replace(known, state=known.seen_state, priority=known.seen_priority)
+    is_worse = _is_worse(report, seen)
+    # A return to the state that a person overruled does not end their snooze, unless they set it during the milder one.
+    older_snoozes = [mark for mark in known.marks if mark.kind == "snooze" and mark.t < known.state_since]
+    kept = [*_remaining_marks(known, report), *(() if is_worse else older_snoozes)]
     repeated = structs.replace(
         report,
         tags=report.tags or known.tags,
@@ -91,7 +95,7 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
         since=known.since,
         state_since=_state_since(known, report),
         occurrence=known.occurrence,
-        marks=_remaining_marks(seen, report),
+        marks=tuple(mark for mark in known.marks if mark in kept),
         seen_state=known.seen_state,
         seen_priority=known.seen_priority,
         maintenance=known.maintenance,
@@ -100,7 +104,6 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     if report.fingerprint and not has_start and report.ends is None:
         # Without a start or an expiry, a repeat may be a new failure, so it ends the cancellation.
         repeated = repeated.without_mark("cancel")
-    is_worse = _is_worse(report, seen)
     is_repeat = bool(known.last_seen) and len(copies) <= 1 and not is_worse and is_repeat_of(known, repeated)
     return AlertUpdate(_replace(alerts, known, repeated), is_worse=is_worse, is_repeat=is_repeat)
 

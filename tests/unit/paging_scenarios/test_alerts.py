@@ -2445,3 +2445,41 @@ def test_the_safety_check_waits_for_the_page_after_the_repair_of_an_alarm_from_a
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
     )
+
+
+def test_an_acknowledged_warning_is_paged_when_it_returns_to_a_state_that_was_overruled():
+    assert_guarantee_holds(
+        Report(
+            at("07:48:42.4"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Act(at("07:48:51.116"), "sw2-h0/app0", "changestate", state=WARNING),
+        SourceAck(at("07:51:11.917"), "sw2-h0/app0", "alert1", "pagerduty"),
+        Report(
+            at("08:10:11.5"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("08:28:18.808"), "sw2-h0/app0", "ack", on_cause=True, with_followers=True),
+        Report(
+            at("08:29:30.8"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule("rule0", to=("ops-chat",)),
+            Rule("rule2", to=("rota:ops",), after=300, escalate=(Step(600, ("rota:ops/2",)),), repeat=3600),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 28800)),
+    )
