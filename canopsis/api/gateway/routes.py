@@ -164,7 +164,7 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
 
 
 def _without_resends(messages: Sequence[Message]) -> list[Message]:
-    """Drop the copies that a device sent again. Their later time would get them rejected for reusing an id."""
+    """Drop retransmissions, which differ only in ``received``. Intake would reject them for reusing an event id."""
     first_by_id: dict[str, Message] = {}
     kept = []
     for message in messages:

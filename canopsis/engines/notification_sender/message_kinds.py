@@ -1,4 +1,7 @@
-"""The messages in the outbox that no notification rule has made. Each kind has made-up rule ids with its own prefix."""
+"""Outbox messages that do not come from a notification rule: reports, shift notices and safety summaries.
+
+Every outbox entry needs a rule id, so each kind uses placeholder ids with its own prefix.
+"""
 
 from __future__ import annotations
 

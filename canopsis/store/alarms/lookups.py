@@ -99,7 +99,7 @@ def last_failure_clocks(db: Store, entity_ids: Sequence[str]) -> dict[str, list[
 
 
 def last_ok_times(db: Store, entity_ids: Sequence[str]) -> dict[str, float]:
-    """Return when each entity was last OK before its newest alarm, if that alarm knew it. Raises StoreError."""
+    """Return the ``last_ok`` time of each entity's newest alarm, omitting alarms without one. Raises StoreError."""
     stored = _read_from_newest(db, entity_ids, "last_ok")
     # A damaged time must not keep the next alarm from opening.
     return {entity_id: last_ok for entity_id, last_ok in stored.items() if isinstance(last_ok, int | float)}

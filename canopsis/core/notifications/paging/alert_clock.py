@@ -75,7 +75,7 @@ class AlertClocks:
         self._observe_all([self._match(alert) for alert in alerts], at=now, is_complete=True)
         for tracked in notice.alerts if alarm.maintenance is not None else ():
             if tracked.mute is None and (tracked.break_at or now) < alarm.maintenance_since:
-                # A window has begun during its break, so its return needs a page.
+                # Maintenance began while the alert was briefly OK. Count it as muted, so a new failure pages again.
                 tracked.mute, tracked.muted_at = holds.check_maintenance(self._situation.alert), now
         # The entity's next alarm takes over the alerts that had only just ended when it opened. Compare with that time,
         # because it can be long ago if the sender was down.

@@ -458,7 +458,8 @@ class Escalator:
         paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
         context = name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
         if self._situation.is_paged_through_cause and not context.alerts and not recipient.has_received:
-            # A follower has no pages of its own, so alerts that have ended are reported as past.
+            # Firing alerts of a grouped alarm are paged through its cause. This page is therefore only about alerts
+            # that have ended, and must say "Was CRITICAL" instead of showing the present state.
             ended = [tracked for tracked in self.notice.alerts if tracked.id in alert_ids]
             worst = max(ended, key=lambda tracked: WEIGHTS[tracked.worst_state])
             context = structs.replace(context, past=PastProblem(worst.worst_state, worst.observed_at - worst.since))

@@ -91,7 +91,8 @@ def _uncovered_alarms(
                 # one team does not cover the alerts of another.
                 if other.notice is escalator.notice and problem.alarm_id != situation.alarm.id:
                     continue
-                # The follower may have gained an alert that the other rule does not match.
+                # A new alert resets a follower's ``joined_at``, but only under the rules that match it. An earlier time
+                # means that the other rule has not paged for that alert.
                 if problem.joined_at < joined_at.get(problem.alarm_id, 0.0):
                     continue
                 unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}

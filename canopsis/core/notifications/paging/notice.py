@@ -168,7 +168,7 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def kept_until(self) -> float:
-        """When its notice forgets it. Without its record, a resolved alert would be taken for a plain check."""
+        """When to stop tracking the alert. If dropped earlier, it would be mistaken for a check without a key."""
         return max(self.ends_at, self.observed_at + RECOVERY_TIME)
 
     @property

@@ -36,7 +36,7 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
         return
     joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
     about_alarm = any(page.at >= notice.began_at for page in _delivered_pages(situation.notices))
-    # A former cause counts only if this rule was paging through it. Another rule may have matched earlier.
+    # Pages about a former root cause cover this alarm only if this rule had grouped the alarm under that cause.
     cause_ids = {alarm_id_of(notice.under), "" if situation.cause is None else situation.cause.id}
     cause_notices = [other for other in situation.cause_notices if other.alarm_id in cause_ids]
     about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))

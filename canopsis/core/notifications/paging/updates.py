@@ -155,7 +155,7 @@ class Updater:
         paged = {message.destination for message in self._situation.messages if message.is_page}
         paged |= self._find_paged_when_due(change)
         for name, destination in self._subscribers.items():
-            # Their page shows the present state.
+            # Those who are being paged see the present state in that page.
             own_words = [word for word in words if name not in paged or word not in (*STATE_WORDS, FLAPS)]
             if self._must_learn_of_takeover(destination, change):
                 own_words += takeover
@@ -163,7 +163,7 @@ class Updater:
                 self._send(tuple(own_words), [destination], event_id=change.event_id)
 
     def _find_paged_when_due(self, change: AlarmChange) -> set[str]:
-        """Return whom a cause's new problem will page, although its followers have started their escalation already."""
+        """Return the recipients who will soon be paged for this failure of a root cause, and so need no update."""
         notice, situation = self._notice, self._situation
         begins_problem = notice.is_failing and change.at <= notice.began_at
         if self._rule is None or notice.alerts or not begins_problem or notice.phase is not Phase.NOTIFYING:
