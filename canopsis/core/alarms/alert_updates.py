@@ -86,7 +86,7 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
         seen = structs.replace(known, state=known.seen_state, priority=known.seen_priority)
     is_worse = _is_worse(report, seen)
     # A return to the state that a person overruled does not end their snooze, unless they set it during the milder one.
-    older_snoozes = [mark for mark in known.marks if mark.kind == "snooze" and mark.t < known.state_since]
+    older_snoozes = [mark for mark in known.marks if mark.kind == "snooze" and mark.t <= known.state_since]
     kept = [*_remaining_marks(known, report), *(() if is_worse else older_snoozes)]
     repeated = structs.replace(
         report,
