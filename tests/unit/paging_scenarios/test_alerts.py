@@ -2483,3 +2483,66 @@ def test_an_acknowledged_warning_is_paged_when_it_returns_to_a_state_that_was_ov
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 28800)),
     )
+
+
+def test_page_from_before_a_worse_state_does_not_stand_in_for_a_rule_that_names_nobody():
+    assert_guarantee_holds(
+        Report(
+            at("13:20:17.3"),
+            "sw1-h1/app4",
+            WARNING,
+            key="alert5",
+            format="alertmanager",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("13:20:17.3"),
+        ),
+        Report(
+            at("13:20:29.9"),
+            "sw1-h1/app4",
+            WARNING,
+            key="alert6",
+            format="prometheus",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("13:20:29.9"),
+            expires=at("13:25:09.9"),
+        ),
+        Report(
+            at("13:20:34.9"),
+            "sw1-h1/app4",
+            CRITICAL,
+            key="alert7",
+            format="alertmanager",
+            replica="a",
+            team="net",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+            started=at("13:20:34.9"),
+        ),
+        Act(at("13:21:26.579"), "sw1-h1/app4", "changestate", state=CRITICAL),
+        Report(
+            at("13:21:39.9"),
+            "sw1-h1/app4",
+            WARNING,
+            key="alert6",
+            format="prometheus",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("13:20:29.9"),
+            expires=at("13:26:19.9"),
+        ),
+        Outage(at("13:22:16"), at("13:44:58"), "alice-phone", rejects=True),
+        Outage(at("13:22:16"), at("13:44:58"), "bob@example.org", rejects=True),
+        rules=(
+            Rule(
+                "rule0",
+                to=("contact:alice",),
+                escalate=(Step(300, ("contact:alice", "contact:bob")),),
+                terse=True,
+                broken_template=True,
+            ),
+            Rule("rule1", to=("alarm:team",)),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

@@ -1007,3 +1007,59 @@ def test_an_earlier_page_of_another_rule_does_not_cover_the_new_alert_of_a_follo
             Rota("dba", ("dave", "erin"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
     )
+
+
+def test_page_for_one_team_of_a_follower_does_not_stand_in_for_its_alert_without_a_team():
+    assert_guarantee_holds(
+        SaveRule(at("07:15:07.6"), Rule("rule0", to=("alarm:team",), repeat=3600, terse=True)),
+        Window(at("15:27:01"), at("15:47:21"), "sw2-h0"),
+        Report(at("15:30:53.9"), "sw2", CRITICAL),
+        Report(
+            at("15:37:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"severity": "critical", "priority": "P3"},
+            started=at("15:37:47"),
+        ),
+        Outage(at("15:43:10"), at("16:12:33"), "boss-phone", rejects=False),
+        Report(
+            at("15:46:32.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:33:42.6"),
+            expires=at("15:51:12.6"),
+        ),
+        Report(
+            at("15:51:12.6"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("15:33:42.6"),
+            expires=at("15:55:52.6"),
+        ),
+        Restart(at("15:56:26"), at("15:56:39")),
+        rules=(
+            Rule(
+                "varied437",
+                to=("rota:dba",),
+                states=(CRITICAL, UNKNOWN),
+                team="dba",
+                escalate=(Step(900, ("rota:dba/2",)),),
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+    )

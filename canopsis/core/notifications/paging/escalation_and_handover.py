@@ -187,8 +187,8 @@ class Escalator:
         for message in self._messages:
             message.context = self._complete_context(message)
 
-    def unreported_problems(self, *, since: float = 0.0) -> list[Problem]:
-        """Return the alarms that no delivered page covers, for example because they got worse after it was sent.
+    def unreported_problems(self, problems: Iterable[Problem], *, since: float = 0.0) -> list[Problem]:
+        """Return the problems that no delivered page covers, for example because they got worse after it was sent.
 
         Pages from before ``since`` do not count.
         """
@@ -199,7 +199,7 @@ class Escalator:
             if recipient and recipient.is_current and recipient.delivered
         ]
         delivered = [page for page in delivered if page.at >= since]
-        return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
+        return [problem for problem in problems if not any(self._covers(page, problem) for page in delivered)]
 
     def _covers(self, page: Page, problem: Problem) -> bool:
         if problem.alarm_id == self.notice.alarm_id and page.at < self._valid_from:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.core.notifications.paging.escalation_and_handover import DELIVERY_TIMEOUT, Escalator, Reach
-from canopsis.core.notifications.paging.notice import Muting
+from canopsis.core.notifications.paging.notice import Muting, Problem
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
 
@@ -71,34 +71,45 @@ def _uncovered_alarms(
     """
     if escalator.reach in by:
         return set()
-    problems = escalator.unreported_problems()
-    unreported = {(problem.alarm_id, problem.alert_id) for problem in problems}
+    problems = escalator.unreported_problems(escalator.problems)
     if escalator.names_people or escalator.rule.rule.notifier in PAGER_NOTIFIERS:
-        return {alarm_id for alarm_id, _ in unreported}
+        return {problem.alarm_id for problem in problems}
 
-    joined_at = {problem.alarm_id: problem.joined_at for problem in problems}
     for other in escalators:
         # A chat room or a feed stands in only for a feed. A page by hand, which may have gone to anybody, never does.
         can_stand_in = other.names_people or escalator.rule.rule.is_feed
         if other.reach in by and can_stand_in and other.run.request is None:
-            # The other rule's page may be older than this problem, or than a worse state that it does not report.
-            misses_worse_state = escalator.rule.reports_worse and not other.rule.reports_worse
-            began_later = escalator.notice.began_at > other.notice.began_at
-            is_outdated = other.reach is Reach.REACHED and (misses_worse_state or began_later)
-            outdated = other.unreported_problems(since=escalator.notice.began_at) if is_outdated else ()
-            for problem in (problem for problem in other.problems if problem not in outdated):
-                # A follower can have alerts for several teams, each with its own escalation under this rule. Reaching
-                # one team does not cover the alerts of another.
-                if other.notice is escalator.notice and problem.alarm_id != situation.alarm.id:
-                    continue
-                # A new alert resets a follower's ``joined_at``, but only under the rules that match it. An earlier time
-                # means that the other rule has not paged for that alert.
-                if problem.joined_at < joined_at.get(problem.alarm_id, 0.0):
-                    continue
-                unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}
-    alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over
+            problems = _left_uncovered(problems, of=escalator, by=other)
+    alarm_ids = {problem.alarm_id for problem in problems} - situation.taken_over
 
     # If another rule pages for this alarm through its cause, the escalation of the cause decides.
     if any(notice.problem is not None and notice.problem.muting is Muting.NONE for notice in situation.notices):
         alarm_ids.discard(situation.alarm.id)
     return alarm_ids
+
+
+def _left_uncovered(problems: Sequence[Problem], *, of: Escalator, by: Escalator) -> list[Problem]:
+    """Return those problems of one escalation for which the page of another does not stand in."""
+    # The other rule's page may be older than a problem, or than a worse state that it does not report.
+    misses_worse_state = of.rule.reports_worse and not by.rule.reports_worse
+    began_later = of.notice.began_at > by.notice.began_at
+    outdated: set[Problem] = set()
+    if by.reach is Reach.REACHED and (misses_worse_state or began_later):
+        outdated.update(by.unreported_problems([*problems, *by.problems], since=of.notice.began_at))
+
+    paged: dict[str, list[Problem]] = {}
+    for problem in (problem for problem in by.problems if problem not in outdated):
+        paged.setdefault(problem.alarm_id, []).append(problem)
+
+    def stands_in(other: Problem, problem: Problem) -> bool:
+        if problem.alarm_id == of.notice.alarm_id:
+            return problem.alert_id in (None, other.alert_id)
+        # A follower has one problem for the alerts of each team. A new alert resets its ``joined_at``, but only under
+        # the rules that match it, so an earlier time means that the other rule has not paged for that alert.
+        return other.owners == problem.owners and other.joined_at >= problem.joined_at
+
+    return [
+        problem
+        for problem in problems
+        if problem in outdated or not any(stands_in(other, problem) for other in paged.get(problem.alarm_id, ()))
+    ]
