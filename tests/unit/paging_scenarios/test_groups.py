@@ -1063,3 +1063,40 @@ def test_page_for_one_team_of_a_follower_does_not_stand_in_for_its_alert_without
         ),
         fallback=("contact:boss", "ops-chat"),
     )
+
+
+def test_end_of_a_cancellation_pages_once():
+    assert_guarantee_holds(
+        Window(at("01:09:22"), at("01:14:09"), "sw1-h3"),
+        Report(at("01:09:39.9"), "sw1-h3", UNKNOWN),
+        Report(at("01:10:18"), "sw1-h3/app0", CRITICAL, sender="slow1", lag=600),
+        Report(
+            at("01:11:55.1"),
+            "sw1-h3/app2",
+            CRITICAL,
+            key="alert7",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("01:13:31.291"), "sw1-h3/app2", "cancel", on_cause=True),
+        Report(
+            at("01:13:32.3"),
+            "sw1-h3/app2",
+            OK,
+            key="alert7",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(at("01:17:25.9"), "sw1-h3/app0", OK, sender="slow1", lag=600),
+        Report(at("01:29:59.3"), "sw1-h3", CRITICAL),
+        rules=(
+            Rule(
+                "rule2",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 7200)),
+    )

@@ -145,7 +145,8 @@ class Updater:
         if alarm.ack is not None and 0 < WEIGHTS[alarm.state] <= WEIGHTS[notice.last_state or 0]:
             has_new_state = False  # Somebody is working on it, and a check can swing between two states for hours.
         words = [word for word in change.words if word in self._on and word != RESOLVED]
-        if notice.is_recurring or notice.rule == BY_HAND:
+        if self._pages or notice.rule == BY_HAND:
+            # Only a page announces a problem. An update that did so would look like a second one.
             words = [word for word in words if word != OPENED]
         words = [word for word in words if has_new_state or word not in STATE_WORDS]
         takeover = [word for word in change.words if word in _TAKING_OVER and word not in words]
