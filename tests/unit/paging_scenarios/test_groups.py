@@ -1100,3 +1100,22 @@ def test_end_of_a_cancellation_pages_once():
         hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 7200)),
     )
+
+
+def test_group_stays_acknowledged_when_the_acknowledgement_of_a_follower_expires():
+    assert_guarantee_holds(
+        Report(
+            at("02:55:45.5"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("02:55:47.919"), "sw1-h1/app0", "ack", on_cause=True),
+        Report(at("02:59:18.7"), "sw1-h1", CRITICAL),
+        Act(at("03:02:47.913"), "sw1-h1", "ack", on_cause=True),
+        Window(at("03:17:17"), at("03:21:58"), "sw1-h1"),
+        rules=(Rule("rule0", to=("pager",), states=(CRITICAL,), after=300, ack_timeout=1200, broken_template=True),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )

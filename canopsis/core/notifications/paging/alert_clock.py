@@ -221,7 +221,9 @@ class AlertClocks:
         elif tracked.mute is not None and match.mute is None and not self._stays_muted_with_group(tracked, match):
             changed_at = tracked.changed_at
             self._note_news(tracked, at)
-            if tracked.mute.reason in ("snoozed", "maintenance") and match.state == tracked.state and not is_worse:
+            has_ack_expired = tracked.mute.reason == "acknowledged" and at >= (tracked.mute.until or inf)
+            has_run_out = has_ack_expired or tracked.mute.reason in ("snoozed", "maintenance")
+            if has_run_out and match.state == tracked.state and not is_worse:
                 # The alert itself has not changed, so an acknowledgement of its group still covers it.
                 tracked.changed_at = changed_at
         if match.mute is not None and tracked.mute is None:
