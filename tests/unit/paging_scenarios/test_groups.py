@@ -1119,3 +1119,40 @@ def test_group_stays_acknowledged_when_the_acknowledgement_of_a_follower_expires
         rules=(Rule("rule0", to=("pager",), states=(CRITICAL,), after=300, ack_timeout=1200, broken_template=True),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_next_shift_is_paged_for_a_follower_that_left_its_group_after_hours():
+    assert_guarantee_holds(
+        Report(at("07:39:15"), "sw2-h0", WARNING),
+        Report(at("07:39:41"), "sw2", UNKNOWN),
+        Report(at("07:42:43.9"), "sw2/disk", CRITICAL),
+        Report(at("07:44:09"), "sw2", OK),
+        rules=(Rule("rule0", to=("alarm:team",), after=300, hours=(at("01:00:00"), at("07:54:00"))),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800),
+        ),
+        resolve_delay=900,
+    )
+
+
+def test_next_shift_is_paged_for_an_alarm_that_joined_a_group_after_hours():
+    assert_guarantee_holds(
+        Report(at("07:58:15"), "sw1-h1/sql", WARNING),
+        Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "failed", at("08:00:45")),
+        Report(at("07:59:08.4"), "sw1-h1", CRITICAL),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("01:00:00"), at("07:59:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

@@ -97,8 +97,5 @@ class Evaluation:
 
     def awaits_shift(self, run: EscalationRun) -> bool:
         """Whether the rule's hours have ended before anybody was on call for an escalation."""
-        notice = self.notice
-        had_gap = run.escalates and any(obstacle.reason == "gap" for obstacle in run.obstacles)
-        if not had_gap or not notice.is_failing or self.rule.is_active(self.situation.now):
-            return False
-        return not any(recipient.via_rota and recipient.is_current for recipient in notice.recipients)
+        is_failing = self.notice.is_failing or any(not follower.muting for follower in self.followers)
+        return is_failing and self.notice.lacks_on_call(run) and not self.rule.is_active(self.situation.now)

@@ -400,7 +400,7 @@ class _Round:
         self, alarm: Alarm, notices: Sequence[Notice], *, former_cause_ids: Collection[str]
     ) -> Situation:
         cause = None if alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
-        is_independent = keeps_own_escalation(alarm, cause, notices, self._rules)
+        is_independent = keeps_own_escalation(alarm, cause, notices, rules=self._rules, now=self._now)
         if cause is not None and _is_cause_ruled_out(alarm, cause):
             cause = None
         cause_ids = [*([] if cause is None else [cause.id]), *sorted(former_cause_ids)]

@@ -78,9 +78,9 @@ def advance_notice(
 
 
 def keeps_own_escalation(
-    alarm: Alarm, cause: Alarm | None, notices: Collection[Notice], rules: Mapping[str, ActiveRule]
+    alarm: Alarm, cause: Alarm | None, notices: Collection[Notice], *, rules: Mapping[str, ActiveRule], now: float
 ) -> bool:
-    """Whether an alarm keeps paging separately from its root cause: it began well before, and is already escalating."""
+    """Whether an alarm that is already escalating keeps paging separately from its root cause."""
     if cause is None:
         return False
     for notice in notices:
@@ -88,7 +88,10 @@ def keeps_own_escalation(
         if rule is not None and rule.act.mode is Mode.PAGING and notice.runs and notice.since is not None:
             # The problem can be older than the rule that measures it.
             began_at = min(notice.since, alarm.updated)
-            if began_at < cause.updated - max(INDEPENDENT_LEAD, rule.act.after):
+            began_well_before = began_at < cause.updated - max(INDEPENDENT_LEAD, rule.act.after)
+            # After the rule's hours, the cause starts no escalation that could wait for the next shift instead.
+            awaits_shift = any(map(notice.lacks_on_call, notice.runs)) and not rule.is_active(now)
+            if began_well_before or awaits_shift:
                 return True
     return False
 
