@@ -2546,3 +2546,22 @@ def test_page_from_before_a_worse_state_does_not_stand_in_for_a_rule_that_names_
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_first_page_is_sent_for_an_alert_that_returns_just_after_hours():
+    assert_guarantee_holds(
+        Report(at("12:51:52"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        Repair(at("12:51:52"), "sw2-h0/app0", at("12:57:52"), "runner_dies", at("13:01:52")),
+        Report(at("12:54:09"), "sw2-h0/app0", OK),
+        Report(at("12:56:06"), "sw2-h0/app0", CRITICAL),
+        Report(at("12:58:53"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("01:00:00"), at("12:57:00")),
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+    )

@@ -175,7 +175,8 @@ class Waits:
             return is_worse and rule.act.reports_worse and rule.is_active(notice.worsened_at)
         for tracked in (tracked for tracked in self._alerts.find_due() if paged_at < tracked.news_at):
             has_steps_left = tracked.progress is not None and tracked.progress.step + 1 < len(rule.act.steps)
-            fell_due_at = max(tracked.changed_at, tracked.since + self._evaluation.after)
+            # An alert that nobody was paged for is owed its first page, whatever it has done since it fell due.
+            fell_due_at = max(tracked.changed_at if tracked.paged else 0.0, tracked.since + self._evaluation.after)
             lacks_page = not tracked.is_reported or self._awaits_summary(tracked, self._alerts.owners_of(tracked))
             if has_steps_left or (lacks_page and rule.is_active(fell_due_at)):
                 return True
