@@ -2565,3 +2565,28 @@ def test_first_page_is_sent_for_an_alert_that_returns_just_after_hours():
         ),
         hosts=(Host("sw2-h0", parent="sw2"),),
     )
+
+
+def test_acknowledgement_during_maintenance_and_a_restart_stops_a_page_by_hand():
+    assert_guarantee_holds(
+        Window(at("07:02:36"), at("07:16:08"), "sw1-h0"),
+        Report(
+            at("07:02:55"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        PageByHand(at("07:03:02"), "sw1-h0/app0", to="rota:ops"),
+        Restart(at("07:05:05"), at("07:17:04")),
+        Act(at("07:06:02"), "sw1-h0/app0", "ack", on_cause=True, duration=1800),
+        rules=(),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+        fallback=("contact:boss",),
+        ladders={"boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240))},
+    )

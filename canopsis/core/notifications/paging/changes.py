@@ -53,6 +53,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         checked_at: For a check, its time by the clock of its source. Otherwise 0.
         pending_until: If only a delay rule mutes the alarm, when that ends. Otherwise 0.
         author: Who acted, if the change is an action other than *Resolve*.
+        marks: The acknowledgement, snooze or cancellation that it put on the whole alarm, even during maintenance.
     """
 
     alarm_id: str
@@ -73,6 +74,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     checked_at: float = 0.0
     pending_until: float = 0.0
     author: str = ""
+    marks: tuple[str, ...] = ()
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

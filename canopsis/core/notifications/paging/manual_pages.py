@@ -157,15 +157,16 @@ def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     later = takewhile(lambda change: change.request != request, reversed(situation.changes))
     # Count only people's actions: an old acknowledgement also reappears when the last unacknowledged alert ends.
     actions = (change for change in later if change.author and change.at > request.at)
-    mutes = {(word, change.author) for change in actions for word in change.words}
+    mutes = {(kind, change.author) for change in actions for kind in change.marks}
     for kind in OPERATOR_MARKS:
+        # The sender can read the alarm before its change, and a worker of an earlier release does not list the marks.
         if (mark := getattr(situation.alarm, kind)) is not None and mark.t > request.at:
             is_for_whole_alarm = any((step.type, step.t) == (kind, mark.t) for step in situation.alarm.steps)
             if is_for_whole_alarm or not situation.alarm.alerts:
                 mutes.add((kind, mark.author))
     if _is_for_others(request, situation):
         mutes.discard(("ack", request.author))
-    return any(kind in OPERATOR_MARKS for kind, _ in mutes)
+    return bool(mutes)
 
 
 def _goes_on(run: EscalationRun, situation: Situation) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
+from canopsis.core.alarms.alarm import OPERATOR_MARKS, SYSTEM, TEST_TAG
 from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import Subject, read_alerts, subjects_of
 from canopsis.core.alarms.change import WITH_CAUSE, speaker
@@ -128,6 +128,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         # If the alerts that remain after a Resolve are all muted, the alarm becomes muted. Omit the author, so that
         # this does not count as their response to a page by hand.
         author=speaker(event) if isinstance(event, Action) and not isinstance(event, Resolve) else "",
+        marks=tuple(OPERATOR_MARKS.keys() & words_and_muted),
     )
     return Routing(change, send_now, triggered, held, snapshots)
 
