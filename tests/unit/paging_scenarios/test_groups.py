@@ -1156,3 +1156,55 @@ def test_next_shift_is_paged_for_an_alarm_that_joined_a_group_after_hours():
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_report_about_an_ended_alert_of_a_follower_does_not_stand_in_for_a_page():
+    assert_guarantee_holds(
+        Report(at("11:51:43"), "sw1-h1", UNKNOWN),
+        Repair(at("11:55:32.8"), "sw1-h1/app3", at("12:01:32.8"), "succeeded", at("11:55:35.8")),
+        Report(at("11:56:39.1"), "sw1", OK),
+        Report(
+            at("11:56:56.5"),
+            "sw1-h1/app3",
+            CRITICAL,
+            key="alert5",
+            format="opsgenie",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Report(at("11:57:15.1"), "sw1-h1", OK),
+        Report(
+            at("11:57:52.8"),
+            "sw1-h1/app3",
+            CRITICAL,
+            key="alert4",
+            format="prometheus",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("11:55:32.8"),
+            expires=at("12:02:32.8"),
+        ),
+        Report(
+            at("11:58:11.1"),
+            "sw1-h1/app3",
+            OK,
+            key="alert5",
+            format="opsgenie",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule1",
+                to=("alarm:team", "ops-chat"),
+                after=30,
+                escalate=(Step(600, ("contact:boss",)),),
+                label="severity:critical",
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )

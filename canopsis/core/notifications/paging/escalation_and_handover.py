@@ -432,6 +432,7 @@ class Escalator:
                 step=step,
                 group_size=self._group_size,
                 waiting_since=self._waiting_since(recipient),
+                is_past=context.past is not None,
             )
 
         if self.notice.alerts:
@@ -511,7 +512,9 @@ class Escalator:
             page = None if recipient is None else recipient.page
             if recipient is None or page is None:
                 continue
-            if page.shared or page.is_past or page.result is DeliveryResult.FAILED or page.at < self._news_at:
+            if page.shared or page.result is DeliveryResult.FAILED or page.at < self._news_at:
+                continue
+            if page.is_past and not self._was_paged_in_this_round(page):
                 continue
             if not self.run.escalates or self._was_paged_in_this_round(page):
                 return page
@@ -577,10 +580,11 @@ class Escalator:
     def _counting_page(self, name: str) -> Page | None:
         """Return the last message that paged a destination, unless it belongs to an escalation that has ended."""
         recipient = self.notice.find_recipient(name)
-        if recipient is None:
+        if recipient is None or recipient.page is None:
             return None
+        is_valid = recipient.is_current and not recipient.page.is_past
         # For acknowledged problems, any earlier message about the cause will do.
-        return recipient.page if recipient.is_current or not self.run.escalates else None
+        return recipient.page if is_valid or not self.run.escalates else None
 
     def _reach_of(self, names: Iterable[str], step: int = 0) -> Reach:
         """Return whether a page has reached any of these destinations, is still being sent, or neither.
