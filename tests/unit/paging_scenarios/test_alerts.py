@@ -2590,3 +2590,25 @@ def test_acknowledgement_during_maintenance_and_a_restart_stops_a_page_by_hand()
         fallback=("contact:boss",),
         ladders={"boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240))},
     )
+
+
+def test_past_problem_is_reported_although_it_is_snoozed_after_its_end():
+    assert_guarantee_holds(
+        Report(at("18:06:31.4"), "sw2-h0/sql", CRITICAL),
+        Report(at("18:08:08.5"), "sw2-h0/sql", OK),
+        Restart(at("18:08:59"), at("18:15:38")),
+        Report(at("18:09:16.5"), "sw2-h0/sql", CRITICAL),
+        Report(at("18:15:20"), "sw2-h0/sql", OK),
+        Restart(at("18:19:34"), at("18:25:55")),
+        Act(at("18:20:24.61"), "sw2-h0/sql", "snooze", on_cause=True, duration=120),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                after=300,
+                escalate=(Step(900, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )

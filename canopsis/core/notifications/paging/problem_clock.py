@@ -135,7 +135,9 @@ def track_queued_message(notice: Notice, change: AlarmChange, now: float) -> Non
 
 def _observe(notice: Notice, rule: ActiveRule, *, failing_state: int, is_muted: bool, at: float) -> None:
     """Start, pause or resume the timer of an alarm's failure at time ``at``. ``failing_state`` 0 means recovered."""
-    notice.was_due = not is_muted and (notice.was_due or _was_due_before(notice, rule, at))
+    # A mute that begins after the problem has ended does not cancel the report about it.
+    if failing_state or at < ends_at(notice):
+        notice.was_due = not is_muted and (notice.was_due or _was_due_before(notice, rule, at))
     if is_muted:
         notice.unmuted_at, notice.progress = None, None
     elif notice.unmuted_at is None:
