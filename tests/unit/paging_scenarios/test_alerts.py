@@ -2612,3 +2612,50 @@ def test_past_problem_is_reported_although_it_is_snoozed_after_its_end():
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
     )
+
+
+def test_firing_alerts_continue_from_the_step_of_an_ended_one():
+    assert_guarantee_holds(
+        Outage(at("08:17:54"), at("08:31:41"), "boss-phone", rejects=False),
+        Report(
+            at("08:20:08.9"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("08:20:12.146"), "sw1-h1/app0", "snooze", duration=120),
+        Report(
+            at("08:21:18.6"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(
+            at("08:22:27.3"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Outage(at("08:24:43"), at("08:40:26"), "dave-phone", rejects=False),
+        Report(
+            at("08:27:46.4"),
+            "sw1-h1/app0",
+            OK,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), ack_timeout=1200),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        ladders={"boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200))},
+    )

@@ -22,6 +22,7 @@ harmless. An escalation that has ended starts again from its first step, with a 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from itertools import product
 from math import inf
 
 from canopsis.core.alarms.alarm import Alarm
@@ -129,6 +130,10 @@ class _Transition:
         # Escalations that owe only one page continue even while the alarm's other escalations are held.
         single_runs = [run for run in notice.runs if SINGLE_PAGE in (run.owners or ())]
         notice.runs = [run for run in notice.runs if SINGLE_PAGE not in (run.owners or ())]
+        for single_run, run in product(single_runs, notice.runs):
+            # If an ended alert has escalated because nobody was reached, the others continue from that step.
+            if run.escalates and run.step < single_run.step and single_run.serves(run.owners or ()):
+                run.step, run.step_at = single_run.step, single_run.step_at
         if self._rule.act.mode is Mode.PAGING and self._situation.is_paged_through_cause:
             self._follow_cause()
             escalators = []
