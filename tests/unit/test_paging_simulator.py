@@ -112,6 +112,12 @@ def test_the_simulator_prints_a_timeline_when_run_for_a_single_day():
     assert " reports critical" in result.stdout
 
 
+@pytest.mark.full
+def test_the_simulator_runs_on_release_1_1_0():
+    result = run_python("-m", "tests.paging_simulator", "--days", "3", "--release", "1.1.0", "--json")
+    assert '"days": 3' in result.stdout, result.stderr
+
+
 @pytest.mark.long
 def test_the_oracle_finds_the_known_faults_of_release_1_1_0():
     days = ("--days", "600", "--seed", str(alerts.FIRST_SEED))

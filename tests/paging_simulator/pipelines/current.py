@@ -11,13 +11,7 @@ from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.paging.manual_pages import find_next_step
-from canopsis.core.notifications.paging.notice import (
-    DeliveryResult,
-    FollowersByCause,
-    Notice,
-    Phase,
-    index_followers,
-)
+from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.rounds import RoundResult, run_round
 from canopsis.core.notifications.paging.routing import is_relevant, route_change
@@ -57,10 +51,13 @@ class Database:
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         return [each.copy() for alarm_id in sorted(alarm_ids) for each in self.by_alarm.get(alarm_id, {}).values()]
 
-    def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
-        return index_followers(
-            (notice.under, notice.problem) for notice in self.open_notices.values() if notice.under in notice_ids
-        )
+    def list_followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
+        return [(notice.under, notice.problem) for notice in self.open_notices.values() if notice.under in notice_ids]
+
+    def followers(self, notice_ids: Collection[str]) -> dict[str, dict[str, Problem]]:
+        from canopsis.core.notifications.paging.notice import index_followers  # noqa: PLC0415 - not in release 1.1.0
+
+        return index_followers(self.list_followers(notice_ids))
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         notices = (each for of_alarm in self.by_alarm.values() for each in of_alarm.values())
@@ -74,10 +71,11 @@ class Database:
 
 class Pipeline:
     max_attempts = SenderOptions().attempts
+    database_class = Database
 
     def __init__(self, simulation) -> None:
         self._simulation = simulation
-        self._database = Database(simulation)
+        self._database = self.database_class(simulation)
         self._changes: list[AlarmChange] = []
         self._last_batch: list[AlarmChange] = []
         self._woken: set[str] = set()
@@ -196,11 +194,7 @@ class Pipeline:
             directory=self._directory,
             alarms=[alarm, *causes],
             notices=known,
-            followers=[
-                (under, problem)
-                for under, group in database.followers([notice.id for notice in known]).items()
-                for problem in group.values()
-            ],
+            followers=database.list_followers([notice.id for notice in known]),
         )
         foreseen = forecast(scenario, alarm, simulation.now) if waiting else []
         record = NotificationSummary(
@@ -214,7 +208,9 @@ class Pipeline:
         edited = {name for name in {*applied, *simulation.rules} if applied.get(name) != simulation.rules.get(name)}
         self._applied_rules, self._is_edited = dict(simulation.rules), False
         for notice in self._database.open_notices.values():
-            if notice.phase in (Phase.NOTIFYING, Phase.HANDLED) or notice.rule in edited:
+            obstacles = {obstacle.reason for run in notice.runs for obstacle in run.obstacles}
+            awaits_shift = notice.wake_at is not None and "gap" in obstacles
+            if notice.phase in (Phase.NOTIFYING, Phase.HANDLED) or awaits_shift or notice.rule in edited:
                 self._woken.add(notice.alarm_id)
         rules = [rule for name, rule in self._rules.items() if name in edited and rule.act.pages_any_match]
         for alarm in simulation.alarms.open_alarms():

@@ -6,8 +6,14 @@ from canopsis.core.lifecycle.alert import snapshot_alert
 from tests.paging_simulator.pipelines import current
 
 
+class Database(current.Database):
+    followers = current.Database.list_followers
+
+
 class Pipeline(current.Pipeline):
     """Its rules see only whole alarms. The safety check and `why` take other arguments, and are left out."""
+
+    database_class = Database
 
     def _classify_receivers(self):
         return {}
