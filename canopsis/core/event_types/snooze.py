@@ -35,7 +35,8 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     draft = Draft(event, alarm, now)
     until = draft.t + event.duration
     draft.mark("snooze", SnoozeMark(speaker(event), event.output, draft.t, until))
-    draft.set(snoozed_alerts=[alert.id for alert in firing_alerts(alarm)] or None)
+    # This snooze replaces the earlier ones, including those of the alerts that have recovered.
+    draft.set(snoozed_alerts=[alert.id for alert in firing_alerts(alarm)] or None, recovered_snoozes=None)
     if event.keep_if_worse and alarm.alerts:
         draft.set(alerts=[_keep_snooze_if_worse(alert) for alert in firing_alerts(draft.current())])
     if event.keep_if_worse:

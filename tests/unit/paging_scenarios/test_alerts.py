@@ -2659,3 +2659,51 @@ def test_firing_alerts_continue_from_the_step_of_an_ended_one():
         ),
         ladders={"boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200))},
     )
+
+
+def test_new_snooze_replaces_that_of_a_recovered_alert():
+    assert_guarantee_holds(
+        Report(
+            at("07:47:02.3"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Act(at("07:47:35.112"), "sw2-h1/app0", "snooze", on_cause=True, with_followers=True, duration=1800),
+        Report(
+            at("07:49:33.3"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+        ),
+        Act(at("07:50:47.716"), "sw2-h1/app0", "resolve", key="alert2"),
+        Act(at("07:51:53.51"), "sw2-h1/app0", "snooze", on_cause=True, duration=120),
+        Report(
+            at("07:54:03.3"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                repeat=3600,
+                label="severity:critical",
+                broken_template=True,
+            ),
+        ),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 7200),
+        ),
+    )
