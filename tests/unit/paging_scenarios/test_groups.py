@@ -1208,3 +1208,18 @@ def test_report_about_an_ended_alert_of_a_follower_does_not_stand_in_for_a_page(
             Rota("dba", ("dave", "erin"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
         ),
     )
+
+
+def test_past_follower_is_reported_although_its_cause_blinks_and_is_snoozed():
+    assert_guarantee_holds(
+        Report(at("07:49:52.3"), "sw1", CRITICAL),
+        Report(at("07:49:52.5"), "sw1-h0", CRITICAL),
+        Restart(at("07:51:13"), at("07:59:58")),
+        Report(at("07:51:28.1"), "sw1", OK),
+        Report(at("07:51:53.4"), "sw1-h0", OK),
+        Report(at("07:52:54.9"), "sw1", CRITICAL),
+        Report(at("07:52:57.5"), "sw1", OK),
+        Act(at("07:53:16.514"), "sw1", "snooze", duration=1800),
+        rules=(Rule("rule0", to=("ops-chat",), states=(CRITICAL,), after=120),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+    )

@@ -71,8 +71,9 @@ def past_problem_of(notice: Notice) -> PastProblem:
 
 def begin_report(notice: Notice, situation: Situation) -> None:
     """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
-    if notice.is_failing:
-        notice.past = None
+    if notice.is_failing and notice.past is not None:
+        # The report may have been for its followers, so it is still owed if the alarm recovers before its page.
+        notice.past, notice.was_due = None, True
     needs_report = notice.was_due and not notice.is_reported
     if notice.is_failing or not (needs_report or (notice.past is None and _unreported_alerts(notice))):
         return
@@ -167,9 +168,13 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
     _finish_alerts(notice)
 
 
-def cancel_report(notice: Notice) -> list[str]:
-    """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait."""
-    notice.past = None
+def cancel_report(notice: Notice, *, successor: Notice) -> list[str]:
+    """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait.
+
+    ``successor`` is the notice of the new alarm. It takes the report over, because it may have recovered already.
+    """
+    if notice.past is not None:
+        successor.past, successor.owners, notice.past = notice.past, list(notice.owners), None
     reports = (
         recipient.undelivered()
         for recipient in notice.recipients

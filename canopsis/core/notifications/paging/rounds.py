@@ -350,8 +350,8 @@ class _Round:
             rule = self._rules.get(earlier.rule)
             if rule is not None and rule.act.mode is Mode.PAGING and opening.at < ends_at(earlier):
                 notice = self._ensure_notice(earlier.rule, alarm_id)
-                self._result.withdrawn.update(past_problems.cancel_report(earlier))
                 continue_problem(earlier, notice)
+                self._result.withdrawn.update(past_problems.cancel_report(earlier, successor=notice))
                 self._result.cause_notice_ids.add(notice.id)
 
     def _advance_alarm(self, alarm_id: str) -> set[str]:
