@@ -135,8 +135,11 @@ def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 
 def waking_notifying(now: float) -> Update:
-    """Return the write that schedules an immediate re-evaluation of all escalating and acknowledged alarms."""
-    return _wake_update({"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}, now)
+    """Return the write that schedules an immediate re-evaluation of the alarms whose recipients an edit can change."""
+    is_active = {"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}
+    # These are held after their rule's hours. Their timer finds them without reading every follower of a storm.
+    awaits_shift = {"wake_at": {"$gt": now}, "runs.obstacles.reason": "gap"}
+    return _wake_update({"$or": [is_active, awaits_shift]}, now)
 
 
 def waking_rules(rule_ids: Collection[str], now: float) -> Update:

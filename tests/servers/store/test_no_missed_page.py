@@ -98,6 +98,15 @@ def test_an_override_pages_the_substitute(site):
     assert site.run(1) == ["bob@example.org web/disk opened"]
 
 
+def test_an_override_that_fills_a_gap_after_the_rules_hours_gets_the_page_that_fell_due_in_them(site):
+    site.save("rota", "ops")
+    site.rule(to=["rota:ops"], start=at(0), stop=at(MINUTE), rrule="FREQ=DAILY")
+    site.check(2)
+    assert site.run(6) + site.run(10 * MINUTE, step=MINUTE) == []
+    site.save("rota", "ops", overrides=[{"contact": "bob", "start": at(0), "stop": at(3600)}])
+    assert site.run(1) == ["bob@example.org web/disk opened"]
+
+
 def test_a_step_that_reaches_nobody_is_followed_at_once_by_the_next(site):
     site.save("rota", "empty")
     site.rule(escalate=[{"after": "10m", "to": ["rota:empty"]}, {"after": "10m", "to": ["third"]}])

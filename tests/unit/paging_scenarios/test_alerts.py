@@ -2707,3 +2707,23 @@ def test_new_snooze_replaces_that_of_a_recovered_alert():
             Rota("dba", ("dave", "erin"), 7200),
         ),
     )
+
+
+def test_override_after_hours_gets_the_step_that_found_nobody():
+    assert_guarantee_holds(
+        Report(at("17:57:17.1"), "sw1-h1/sql", CRITICAL),
+        Override(at("18:16:21"), at("19:08:20"), "dba", "carol"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops", "ops-chat"),
+                escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",))),
+                hours=(at("08:00:00"), at("18:00:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

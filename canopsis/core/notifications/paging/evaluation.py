@@ -96,6 +96,6 @@ class Evaluation:
                 yield problem.progress
 
     def awaits_shift(self, run: EscalationRun) -> bool:
-        """Whether the rule's hours have ended before anybody was on call for an escalation."""
+        """Whether the rule's hours have ended before anybody was on call for a step of an escalation."""
         is_failing = self.notice.is_failing or any(not follower.muting for follower in self.followers)
-        return is_failing and self.notice.lacks_on_call(run) and not self.rule.is_active(self.situation.now)
+        return is_failing and bool(run.gaps) and not self.rule.is_active(self.situation.now)

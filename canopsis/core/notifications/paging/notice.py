@@ -360,9 +360,9 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         return self.owners in (owners, (*owners, SINGLE_PAGE))
 
     @property
-    def has_gap(self) -> bool:
-        """Whether one of its steps so far names a rota in which nobody was on call."""
-        return self.escalates and any(obstacle.reason == "gap" for obstacle in self.obstacles)
+    def gaps(self) -> list[Verdict]:
+        """The rotas of its steps so far in which nobody was on call."""
+        return [obstacle for obstacle in self.obstacles if obstacle.reason == "gap" and self.escalates]
 
     @property
     def progress(self) -> Progress | None:
@@ -513,11 +513,6 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             recipient = Recipient(name=name)
             self.recipients.append(recipient)
         return recipient
-
-    def lacks_on_call(self, run: EscalationRun) -> bool:
-        """Whether an escalation has found a gap in a rota, and has paged nobody for being on call."""
-        on_call = (recipient for recipient in self.recipients if recipient.via_rota and recipient.is_current)
-        return run.has_gap and not any(recipient.name in run.audience for recipient in on_call)
 
     def stop_waiting(self, run: EscalationRun, now: float) -> None:
         """Stop timing how long an escalation has been unable to reach anybody, and add that time to ``waited``."""

@@ -77,7 +77,7 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
             # The group's escalation can be older than this alarm, whose next step must not come early.
             shared = run.progress and Progress(run.step, max(run.step_at, notice.began_at + rule.act.after))
             notice.progress = Progress.furthest([notice.progress, shared])
-            if of_cause.lacks_on_call(run) and not rule.is_active(situation.now + MAX_CAUSE_WAIT):
+            if run.gaps and not rule.is_active(situation.now + MAX_CAUSE_WAIT):
                 notice.owed_until = situation.now + MAX_CAUSE_WAIT
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)

@@ -91,7 +91,7 @@ def keeps_own_escalation(
             began_at = min(notice.since, alarm.updated)
             began_well_before = began_at < cause.updated - max(INDEPENDENT_LEAD, rule.act.after)
             # After the rule's hours, the cause starts no escalation that could wait for the next shift instead.
-            awaits_shift = any(map(notice.lacks_on_call, notice.runs)) and not rule.is_active(now)
+            awaits_shift = any(run.gaps for run in notice.runs) and not rule.is_active(now)
             if began_well_before or awaits_shift:
                 return True
     return False

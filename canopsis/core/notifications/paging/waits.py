@@ -156,9 +156,10 @@ class Waits:
 
     def _has_shift_begun(self, run: EscalationRun) -> bool:
         addresses = [address for step in self._rule.act.steps for address in step.to]
-        audience = self._situation.directory.audience(addresses, run.owners or (), self._now)
+        directory = self._situation.directory
+        audience = directory.audience([*addresses, *directory.fallback], run.owners or (), self._now)
         self._notice.wake_by(audience.valid_until)
-        return any(name not in run.audience for name in audience.destinations)
+        return any(gap not in audience.missing for gap in run.gaps)
 
     def _has_news_from_hours(self) -> bool:
         """Whether an alert or a worse state fell due within the rule's hours, and no page has followed."""
