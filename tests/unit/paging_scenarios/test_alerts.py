@@ -2727,3 +2727,22 @@ def test_override_after_hours_gets_the_step_that_found_nobody():
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_plain_check_that_ended_unreported_is_named_with_the_next_alert():
+    assert_guarantee_holds(
+        Report(at("18:03:02.5"), "sw1-h1/app0", CRITICAL),
+        Repair(at("18:03:02.5"), "sw1-h1/app0", at("18:04:02.5"), "succeeded", at("18:03:05.5")),
+        Report(at("18:04:02.8"), "sw1-h1/app0", OK),
+        Report(
+            at("18:04:15.8"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )

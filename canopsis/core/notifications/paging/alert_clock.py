@@ -13,6 +13,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
+from canopsis.core.notifications.messages.wording import title_of
 from canopsis.core.notifications.paging import holds
 from canopsis.core.notifications.paging.alert_matching import MAX_TEXT, match_alert
 from canopsis.core.notifications.paging.changes import AlarmChange, AlertMatch
@@ -173,7 +174,11 @@ class AlertClocks:
         notice = self._notice
         if notice.break_at is not None and at < notice.break_at + RECOVERY_TIME:
             tracked = self._adopt(AlertMatch("", notice.worst_state), "")
-            tracked.break_at, tracked.was_due = notice.break_at, notice.was_due and notice.is_reported
+            tracked.break_at, tracked.was_due = notice.break_at, notice.was_due
+            # If it needs a report, the next page quotes it. Its own alarm may be resolved already.
+            is_same_alarm = self._situation.alarm.created <= notice.break_at
+            text = self._situation.alarm.initial_output if is_same_alarm else title_of(self._situation.alert)
+            tracked.text, tracked.observed_at = text[:MAX_TEXT], notice.break_at
             self._by_id[""] = {"": tracked}
             notice.alerts.append(tracked)
 
