@@ -108,10 +108,10 @@ class Planner:
                 self._authorized[key] = section.authorize(self._call, method)
             except RequestError as error:
                 self._authorized[key] = str(error)
-        stored = self._authorized[key]
-        if isinstance(stored, str):
-            raise RequestError(403, stored)
-        return stored
+        call_or_denial = self._authorized[key]
+        if isinstance(call_or_denial, str):
+            raise RequestError(403, call_or_denial)
+        return call_or_denial
 
     def _authorize_read(self, section: Section) -> Call:
         """Return a Call authorized to read this item kind. Raises RequestError.

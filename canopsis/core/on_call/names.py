@@ -96,12 +96,12 @@ class ContactMatcher:
         """Return the id of the one contact that a calendar event refers to. Raises InputError if that is unclear."""
         mentions = self._mentions(title)
         declined = self._guests_among(self._aliases, guests.declined) | self._guests_among(self._known, guests.declined)
-        person = self._by_alias(title, guests) or self._by_name(mentions, guests)
-        if len(person - declined) == 1:
-            return (person - declined).pop()
+        candidates = self._by_alias(title, guests) or self._by_name(mentions, guests)
+        if len(candidates - declined) == 1:
+            return (candidates - declined).pop()
 
-        if len(person - declined) > 1:
-            names = " and ".join(sorted(person - declined))
+        if len(candidates - declined) > 1:
+            names = " and ".join(sorted(candidates - declined))
             expected, problem = f"one contact, not {names}", f"{{value}} matches several contacts: {names}"
         elif declined:
             names = " and ".join(sorted(declined))

@@ -151,7 +151,7 @@ def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
     groupable: set[PastAlarm] = set()
     for key, alarms in by_key.items():
         for run in _group_overlapping(alarms):
-            if len(run) > 1 and any(key in nodes[alarm_id].offers or key in nodes[alarm_id].shares for alarm_id in run):
+            if len(run) > 1 and any(key in nodes[alarm].offers or key in nodes[alarm].shares for alarm in run):
                 groupable.update(run)
     return groupable
 
