@@ -2746,3 +2746,30 @@ def test_plain_check_that_ended_unreported_is_named_with_the_next_alert():
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_page_held_for_a_repair_is_sent_although_the_hours_ended_during_a_restart():
+    assert_guarantee_holds(
+        Restart(at("17:53:55"), at("18:05:19")),
+        SaveRule(at("17:56:06.6"), Rule("rule3", to=("pager",), after=30)),
+        Report(
+            at("17:59:26.2"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert1",
+            format="opsgenie",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+        ),
+        Repair(at("17:59:26.2"), "sw2-h0/app0", at("18:00:26.2"), "refused", at("18:01:56.2")),
+        AskWhy(at("18:15:53.2"), "sw2-h0/app0"),
+        rules=(
+            Rule(
+                "rule2",
+                to=("contact:alice",),
+                escalate=(Step(600, ("contact:alice", "contact:bob")),),
+                hours=(at("08:00:00"), at("18:00:00")),
+                ack_timeout=300,
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )

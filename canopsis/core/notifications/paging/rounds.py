@@ -490,12 +490,16 @@ class _Round:
         joined_at = max((change.at for change in situation.changes if JOIN in change.words), default=0.0)
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
             notice.repair = None
-        elif alarm is not repaired and (alarm.failed_at or alarm.updated) + rule.act.after < joined_at:
+            return
+        due_at = (alarm.failed_at or alarm.updated) + rule.act.after
+        if alarm is not repaired and due_at < joined_at:
             notice.repair = None  # It fell due before it joined this cause.
         elif self._repairs is not None:
             notice.repair = repair = self._repairs.get(repaired.id)
             if repair is not None:
-                notice.repair = repair._replace(until=holds.limit_wait_to_hours(rule, repair.until, self._now))
+                # The hours in which the page fell due may have ended while the sender was down.
+                until = min(holds.limit_wait_to_hours(rule, repair.until, at) for at in (due_at, self._now))
+                notice.repair = repair._replace(until=until)
 
     def _report_end(self, notice: Notice, updater: Updater, situation: Situation) -> None:
         """Report a problem that is past and an alarm that is resolved, and close the notice once that is done."""
