@@ -2773,3 +2773,66 @@ def test_page_held_for_a_repair_is_sent_although_the_hours_ended_during_a_restar
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
     )
+
+
+def test_ended_alert_is_reported_to_a_destination_whose_page_had_failed():
+    assert_guarantee_holds(
+        Report(
+            at("08:20:18.8"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert2",
+            format="prometheus",
+            team="net",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("08:19:08.8"),
+            expires=at("08:24:58.8"),
+        ),
+        Outage(at("08:25:09"), at("08:56:59"), "ops-chat", rejects=True),
+        Report(
+            at("08:29:38.8"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert2",
+            format="prometheus",
+            team="net",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("08:19:08.8"),
+            expires=at("08:34:18.8"),
+        ),
+        Report(
+            at("08:30:58"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("08:35:52.1"),
+            "sw2-h0/app0",
+            OK,
+            key="alert1",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("08:36:38.8"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert2",
+            format="prometheus",
+            team="net",
+            labels={"monitor": "prod", "severity": "warning", "priority": "P4"},
+            started=at("08:19:08.8"),
+            expires=at("08:41:18.8"),
+        ),
+        Report(
+            at("08:41:42.8"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        Act(at("08:42:35.835"), "sw2-h0/app0", "ack", on_cause=True, with_followers=True),
+        rules=(Rule("rule0", to=("ops-chat",), after=30),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )

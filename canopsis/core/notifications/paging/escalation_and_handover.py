@@ -255,7 +255,8 @@ class Escalator:
                 return "handover" if destination.via_rota else "problem"
             return "escalation" if step else self.run.occasion
         if not self.run.escalates:
-            return "new_alerts" if self._is_summary_due(destination.name, page) else None
+            needs_report = page.result is DeliveryResult.FAILED and self._has_alert_ended(page)
+            return "new_alerts" if needs_report or self._is_summary_due(destination.name, page) else None
         if page.step < step:
             return "escalation"
         if page.at < self._began_at or (self._is_worse_than(page) and self.rule.reports_worse):
@@ -281,6 +282,13 @@ class Escalator:
 
     def _has_alert_joined(self, page: Page) -> bool:
         return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
+
+    def _has_alert_ended(self, page: Page) -> bool:
+        """Whether an alert of this escalation has ended since a page, without having reached anybody."""
+        ended_ids = {
+            tracked.id for tracked in self.notice.alerts if tracked.needs_report and page.at < tracked.observed_at
+        }
+        return any(problem.alert_id in ended_ids for problem in self.problems)
 
     def _is_summary_due(self, name: str, page: Page) -> bool:
         """Whether to name the alerts that joined after a page. The first is named at once, and later ones together."""
