@@ -308,7 +308,9 @@ class AlarmEngine(Engine):
         # If the newest check failed and no alarm is open, somebody has closed its alarm, which knew the last OK.
         closed = [entity for entity, newest in results.items() if newest.state and self._memory[entity].alarm is None]
         for entity, last_ok in (ctx.ask(alarms.last_ok_times, closed) if closed else {}).items():
-            self._memory[entity].earlier_ok = last_ok
+            known = self._memory[entity]
+            # An alert that expired or was resolved has not been OK since. A plain check may be soft, and follow an OK.
+            known.earlier_ok, known.was_failing = last_ok, bool(results[entity].alert_fingerprint)
 
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""

@@ -1223,3 +1223,44 @@ def test_past_follower_is_reported_although_its_cause_blinks_and_is_snoozed():
         rules=(Rule("rule0", to=("ops-chat",), states=(CRITICAL,), after=120),),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
     )
+
+
+def test_expired_alert_returns_as_a_follower_after_a_restart_of_the_worker():
+    assert_guarantee_holds(
+        Report(at("01:39:45.8"), "sw1-h3", CRITICAL),
+        Report(
+            at("02:03:12.7"),
+            "sw1-h3/app2",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            replica="a",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("02:03:12.7"),
+            expires=at("02:07:52.7"),
+        ),
+        WorkerRestart(at("03:02:26.845")),
+        Report(
+            at("03:08:40.1"),
+            "sw1-h3/app2",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            replica="a",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("03:08:40.1"),
+            expires=at("03:13:20.1"),
+        ),
+        rules=(
+            Rule(
+                "rule0",
+                to=("contact:alice",),
+                states=(CRITICAL, UNKNOWN),
+                escalate=(Step(900, ("contact:alice", "contact:bob")),),
+                broken_template=True,
+            ),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
+    )
