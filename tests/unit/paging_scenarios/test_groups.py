@@ -1264,3 +1264,22 @@ def test_expired_alert_returns_as_a_follower_after_a_restart_of_the_worker():
         ),
         hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
     )
+
+
+def test_cause_that_returns_after_an_acknowledgement_is_paged_although_a_follower_was():
+    assert_guarantee_holds(
+        Report(at("05:44:31.2"), "sw2", CRITICAL),
+        Report(at("05:44:50.5"), "sw2", OK),
+        Report(at("05:47:07.7"), "sw2", CRITICAL),
+        Report(at("05:47:09.7"), "sw2", OK),
+        Act(at("05:47:31.828"), "sw2", "ack", on_cause=True, duration=600, until_ok=True),
+        Report(at("05:48:23.3"), "sw2-h1", CRITICAL),
+        Report(at("05:48:38.2"), "sw2", CRITICAL),
+        Report(at("05:48:39.9"), "sw2", OK),
+        Report(at("05:50:17.9"), "sw2", CRITICAL),
+        rules=(
+            Rule("rule0", to=("pager",), states=(CRITICAL,), repeat=1800, ack_timeout=1200),
+            Rule("rule1", to=("ops-chat",), after=30),
+        ),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+    )

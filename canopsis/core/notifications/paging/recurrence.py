@@ -6,8 +6,6 @@ stays OK, and each new alarm inherits who was notified, so that a service that k
 
 from __future__ import annotations
 
-from msgspec import structs
-
 from canopsis.core.notifications.paging.notice import Notice, Phase, Progress
 from canopsis.core.notifications.paging.problem_clock import ends_at
 from canopsis.core.notifications.verdicts import Verdict
@@ -37,10 +35,12 @@ def continue_problem(earlier: Notice, notice: Notice) -> None:
         if earlier.has_ended:
             notice.progress = Progress.furthest([earlier.progress, *(run.progress for run in earlier.runs)])
         else:
-            notice.recipients += [
-                structs.replace(recipient, incident=recipient.incident or earlier.alarm_id)
-                for recipient in earlier.recipients
-            ]
+            for recipient in source.recipients:
+                recipient.incident = recipient.incident or earlier.alarm_id
+                if earlier.unmuted_at is None:
+                    # The mute has ended with its alarm, so a page from before it covers nothing any more.
+                    recipient.page = recipient.delivered = recipient.ladder = None
+                notice.recipients.append(recipient)
 
     if not earlier.has_ended:
         earlier.has_ended, earlier.runs = True, []
