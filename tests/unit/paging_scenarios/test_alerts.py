@@ -2836,3 +2836,39 @@ def test_ended_alert_is_reported_to_a_destination_whose_page_had_failed():
         rules=(Rule("rule0", to=("ops-chat",), after=30),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
     )
+
+
+def test_fallback_of_a_feed_stops_when_its_alerts_are_muted_in_different_ways():
+    assert_guarantee_holds(
+        Outage(at("16:06:46"), at("20:00:13"), "webhook", rejects=True),
+        Report(
+            at("16:33:12.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Act(at("16:34:33.252"), "sw1-h0/app0", "ack", on_cause=True, with_followers=True),
+        Report(
+            at("16:42:52.2"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert3",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Act(at("16:47:13.851"), "sw1-h0/app0", "cancel", on_cause=True),
+        Report(
+            at("16:47:14.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="pagerduty",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("webhook", direct=True, label="severity:critical"),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        fallback=("contact:boss", "ops-chat"),
+        ladders={"boss": (Channel("boss-phone"), Channel("boss-sms", after=120), Channel("boss-call", after=300))},
+    )

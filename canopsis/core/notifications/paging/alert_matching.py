@@ -28,6 +28,6 @@ def match_alert(alarm: Mapping[str, Any], alert: Alert, find_rules: Callable[[Su
         occurrence=alert.occurrence,
         urgency=rank_priority(alert.priority),
         text=alert.output[:MAX_TEXT] if matches else "",
-        mute=holds.check_maintenance(fields) or holds.check_handled(fields) or holds.check_pending(fields),
+        mute=holds.find_mute(fields),
         count=alert.count,
     )

@@ -59,6 +59,10 @@ def check_pending(alert: Alert) -> Verdict | None:
     return None if until is None else Verdict("pending", until=until)
 
 
+def find_mute(alert: Alert) -> Verdict | None:
+    return check_maintenance(alert) or check_handled(alert) or check_pending(alert)
+
+
 def check_paged_by_hand(alarm: Alarm, now: float) -> Verdict | None:
     """Delay the rules for an alarm that was opened to page somebody, so that at first only they are woken."""
     if not alarm.paged_at or (alarm.connector, alarm.connector_name) != PAGE_SOURCE:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.notifications.paging import holds
 from canopsis.core.notifications.paging.escalation_and_handover import ALERT_SUMMARY_INTERVAL
 from canopsis.core.notifications.paging.evaluation import Evaluation, Owners
@@ -56,7 +57,7 @@ class Waits:
             holds.check_maintenance(self._situation.alert)
             or holds.check_handled(self._situation.alert, ignore=marks_of_group)
             or holds.check_pending(self._situation.alert)
-            or (None if self._alerts is None else self._alerts.mute)
+            or (self._mute_of_each_alert() if self._alerts is None else self._alerts.mute)
             or holds.check_duration(self._situation.alert, self._evaluation.due_at, self._now)
             or holds.check_paged_by_hand(self._alarm, self._now)
             or self._schedule_hold()
@@ -97,6 +98,13 @@ class Waits:
         # Joining a group wakes the alarm anyway. Polling often would only slow down the worker.
         interval = BACKLOG_POLL_INTERVAL if self._situation.is_joining else GROUPING_POLL_INTERVAL
         return Verdict("grouping", until=min(self._now + interval, until, self._wait_limit))
+
+    def _mute_of_each_alert(self) -> Verdict | None:
+        """For a rule that tracks no alerts, return a mute if each alert has one, although the alarm has none."""
+        if self._rule.act.mode is Mode.PAGING or len(self._alarm.alerts) <= 1:
+            return None
+        mutes = [holds.find_mute(subject) for subject in subjects_of(self._situation.alert)]
+        return mutes[0] if mutes and all(mutes) else None
 
     def _backlog_hold(self) -> Verdict | None:
         """Delay the first page about an old failure while its recovery may still be in a worker's backlog."""
