@@ -1283,3 +1283,44 @@ def test_cause_that_returns_after_an_acknowledgement_is_paged_although_a_followe
         ),
         hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
     )
+
+
+def test_acknowledged_follower_is_not_paged_alone_to_those_who_know_of_its_cause():
+    assert_guarantee_holds(
+        Report(at("08:11:52"), "sw1-h0", UNKNOWN),
+        Report(
+            at("08:18:54.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+            started=at("08:18:54.1"),
+        ),
+        Report(
+            at("08:19:03.4"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert4",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Act(at("08:19:05.641"), "sw1-h0/app0", "ack"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops",),
+                after=120,
+                escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+                repeat=3600,
+                label="severity:critical",
+                broken_template=True,
+            ),
+            Rule("rule2", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)), Step(600, ("contact:boss",)))),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )

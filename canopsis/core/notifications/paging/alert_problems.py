@@ -82,7 +82,8 @@ class AlertProblems:
                 for notice in situation.notices
                 for other in notice.alerts
             )
-            if had_other_alerts and not any(tracked.is_reported or tracked.paged for tracked in alerts):
+            was_paged = any(tracked.is_reported or tracked.paged for tracked in alerts)
+            if had_other_alerts and not was_paged and not self._was_paged_by_other_rule(alerts, owners):
                 for tracked in alerts:
                     # If another rule has paged for this alert since it began, do not page again.
                     tracked.is_owed_page, tracked.news_at = True, tracked.joined_at
@@ -122,6 +123,15 @@ class AlertProblems:
             for group in self.group_by_owners(alerts).values()
         ]
         return structs.replace(parts[0], other_teams=tuple(parts[1:])) if parts else of_alarm
+
+    def _was_paged_by_other_rule(self, alerts: Collection[TrackedAlert], owners: tuple[str, ...]) -> bool:
+        """Whether all first recipients of these alerts have received a page about each, perhaps through a cause."""
+        situation = self._situation
+        paged: dict[str, set[str]] = {tracked.id: set() for tracked in alerts}
+        for other in (other for notice in situation.notices for other in notice.alerts if other.id in paged):
+            paged[other.id].update(other.paged)
+        names = situation.directory.audience(self._rule.rule.to, owners, situation.now).destinations
+        return bool(names) and all(received.issuperset(names) for received in paged.values())
 
     def _is_due(self, tracked: TrackedAlert) -> bool:
         return tracked.since + self._after <= self._situation.now
