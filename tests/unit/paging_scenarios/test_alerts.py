@@ -2872,3 +2872,36 @@ def test_fallback_of_a_feed_stops_when_its_alerts_are_muted_in_different_ways():
         fallback=("contact:boss", "ops-chat"),
         ladders={"boss": (Channel("boss-phone"), Channel("boss-sms", after=120), Channel("boss-call", after=300))},
     )
+
+
+def test_next_step_is_on_time_when_another_rule_had_paged_the_first_recipient():
+    assert_guarantee_holds(
+        Report(
+            at("13:55:05.2"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert8",
+            format="alertmanager",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("13:55:05.2"),
+        ),
+        GroupingLag(at("14:00:02"), at("14:00:41")),
+        Report(at("14:00:03"), "sw2-h0/sql", CRITICAL),
+        rules=(
+            Rule("rule0", to=("rota:ops",), after=30, escalate=(Step(900, ("rota:ops/2",)),)),
+            Rule(
+                "rule1",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                team="net",
+                after=300,
+                escalate=(Step(600, ("contact:boss",)),),
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+    )

@@ -266,8 +266,8 @@ class Responsibilities:
     def _first_step_at(self, owners: Owners) -> float:
         """Return the time from which a new escalation counts the delay of its next step.
 
-        That is now, unless its first page has waited, such as for a repair, since a time when nobody was on call.
-        Without that wait it would have escalated at once, so a shift that has begun since does not restart the clock.
+        That is now, unless its first page has waited, such as for a repair, and that made no difference to the first
+        step: nobody was on call when the page fell due, or another rule had paged them already.
         """
         notice, due_at, hours = self._notice, self._evaluation.due_at, self._rule.schedule.at(self._now)
         if due_at is None or notice.recipients:
@@ -277,7 +277,11 @@ class Responsibilities:
         if self._now < due_at or was_paged_through_cause:
             return self._now
         on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
-        return self._now if on_call.destinations else due_at
+        step_at = due_at
+        for name in on_call.destinations:
+            pages = (recipient.page for recipient in self._situation.recipients_named(name))
+            step_at = max(step_at, min((page.at for page in pages if page and not page.is_past), default=self._now))
+        return step_at
 
 
 def _awaits_return(run: EscalationRun, team: TeamProblems) -> bool:
