@@ -40,5 +40,8 @@ class StoredRecords:
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> set[str]:
         return self.database.ask(notices.recently_resolved, entity_ids, since)
 
+    def open_alarm_ids(self, entity_ids: Collection[str]) -> list[str]:
+        return self.database.ask(alarms.open_alarm_ids, sorted(entity_ids))
+
     def delivery_results(self, notification_ids: Collection[str]) -> dict[str, DeliveryResult]:
         return self.database.ask(results.of_notifications, notification_ids)

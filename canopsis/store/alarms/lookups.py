@@ -33,6 +33,13 @@ def open_alarms(db: Store, entity_ids: Sequence[str]) -> dict[str, Alarm]:
     return {document["entity_id"]: msgspec.convert(document, Alarm) for document in documents}
 
 
+def open_alarm_ids(db: Store, entity_ids: Sequence[str]) -> list[str]:
+    """Return the ids of these entities' open alarms. Raises StoreError."""
+    with store_errors("reading alarms"):
+        cursor = db[COLLECTION].find({"entity_id": {"$in": list(entity_ids)}, "open": True}, ["_id"])
+        return [document["_id"] for document in cursor]
+
+
 def by_ids(db: Store, alarm_ids: Sequence[str], attempt: Attempt = skip_nothing) -> list[Alarm]:
     """Return the alarms with these ids, open or resolved. Unknown ids are skipped. Raises StoreError."""
     with store_errors("reading alarms"):

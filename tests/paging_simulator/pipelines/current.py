@@ -63,6 +63,9 @@ class Database:
         notices = (each for of_alarm in self.by_alarm.values() for each in of_alarm.values())
         return {each.alarm_id for each in notices if each.entity_id in entity_ids and (each.break_at or 0) >= since}
 
+    def open_alarm_ids(self, entity_ids: Collection[str]) -> Iterable[str]:
+        return [alarm.id for alarm in self._simulation.alarms.open_alarms() if alarm.entity_id in entity_ids]
+
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         entries = self._simulation.outbox.by_id
         states = {name: "sent" if name in self.lost else entries[name].state for name in notification_ids}

@@ -2905,3 +2905,64 @@ def test_next_step_is_on_time_when_another_rule_had_paged_the_first_recipient():
             Rota("dba", ("dave", "erin"), 43200),
         ),
     )
+
+
+def test_page_is_repeated_after_a_late_report_about_the_previous_alarm():
+    assert_guarantee_holds(
+        Outage(at("07:46:34"), at("11:41:17"), "pager", rejects=False),
+        Restart(at("07:46:53"), at("07:56:14")),
+        Report(
+            at("07:46:53.8"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="b",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("07:46:53.8"),
+        ),
+        Report(
+            at("07:51:12.6"),
+            "sw1-h0/app0",
+            OK,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("07:46:35.5"),
+        ),
+        Report(
+            at("07:57:54.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("07:57:54.1"),
+        ),
+        rules=(
+            Rule(
+                "rule1",
+                to=("alarm:team", "ops-chat"),
+                escalate=(Step(600, ("contact:boss",)),),
+                repeat=1800,
+                ack_timeout=1200,
+                broken_template=True,
+            ),
+            Rule(
+                "rule2",
+                to=("pager",),
+                states=(CRITICAL,),
+                after=120,
+                repeat=3600,
+                ack_timeout=300,
+                label="severity:critical",
+            ),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        fallback=("contact:boss", "ops-chat"),
+    )

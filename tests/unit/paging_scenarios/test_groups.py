@@ -1324,3 +1324,26 @@ def test_acknowledged_follower_is_not_paged_alone_to_those_who_know_of_its_cause
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
     )
+
+
+def test_cause_is_paged_again_after_the_report_about_its_former_follower():
+    assert_guarantee_holds(
+        Report(at("17:50:52.2"), "sw1", UNKNOWN),
+        SaveRule(
+            at("17:51:20.9"),
+            Rule(
+                "rule1",
+                to=("contact:alice",),
+                states=(CRITICAL, UNKNOWN),
+                escalate=(Step(300, ("contact:alice", "contact:bob")),),
+                repeat=1800,
+                hours=(at("08:00:00"), at("18:00:00")),
+            ),
+        ),
+        Report(at("17:51:22.5"), "sw1-h2/sql", UNKNOWN),
+        Report(at("17:51:25.1"), "sw1", OK),
+        Report(at("17:52:09.2"), "sw1-h2/sql", OK),
+        Report(at("17:52:51.1"), "sw1", CRITICAL),
+        rules=(),
+        hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+    )

@@ -5,7 +5,7 @@ The pages that still wait in the outbox are withdrawn. They would wake somebody 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.muting import OPENED
@@ -25,7 +25,7 @@ from canopsis.core.notifications.paging.notice import (
 from canopsis.core.notifications.paging.problem_clock import ends_at
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.recipients.directory import Destination
-from canopsis.core.notifications.rule import CompiledRule
+from canopsis.core.notifications.rule import BY_HAND, CompiledRule
 
 
 def note_if_reported(notice: Notice, situation: Situation) -> None:
@@ -181,6 +181,14 @@ def cancel_report(notice: Notice, *, successor: Notice) -> list[str]:
         if recipient.page is not None and recipient.page.is_past
     )
     return [name for results in reports for name, result in results.items() if result is DeliveryResult.PENDING]
+
+
+def outdate_pages(notice: Notice, names: Collection[str], now: float) -> None:
+    """Make an open alarm page these destinations again, because their last message says that its problem is over."""
+    for recipient in notice.recipients if notice.rule != BY_HAND else ():
+        if recipient.name in names and recipient.is_current and recipient.page and recipient.page.at < now:
+            recipient.page, recipient.delivered, recipient.is_current = None, None, False
+            notice.wake_by(now)
 
 
 def send_report(notice: Notice, destination: Destination, past: PastProblem, situation: Situation) -> Page:

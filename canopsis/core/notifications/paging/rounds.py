@@ -62,6 +62,9 @@ class Records(Protocol):
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         """Return the ids of these entities' resolved alarms that were still failing at ``since`` or later."""
 
+    def open_alarm_ids(self, entity_ids: Collection[str]) -> Iterable[str]:
+        """Return the ids of these entities' open alarms."""
+
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         """Return the delivery result of each message, by id. Messages batched into a digest share its result."""
 
@@ -222,6 +225,7 @@ class _Round:
                 queue.extend(sorted(causes - queued))
                 queued |= causes
 
+        self._repeat_pages_after_reports()
         self._collect_changed_notices()
         return self._result
 
@@ -522,6 +526,25 @@ class _Round:
                 updater.send_resolution()
             if notice.past is None or not pages:
                 notice.close()
+
+    def _repeat_pages_after_reports(self) -> None:
+        """Page again whoever gets "Was CRITICAL" for an entity's old alarm after the page for its new one."""
+        reported_to: dict[str, set[str]] = {}
+        for alarm_id, messages in self._messages.items():
+            alarm = self._result.alarms[alarm_id]
+            for message in (message for message in messages if message.context.past and not alarm.open):
+                reported_to.setdefault(alarm.entity_id, set()).add(message.destination)
+        if not reported_to:
+            return
+
+        alarm_ids = set(self._records.open_alarm_ids(reported_to))
+        self._load_notices(alarm_ids - self._notices.keys())
+        unread = alarm_ids - self._result.alarms.keys()
+        self._result.alarms |= {alarm.id: alarm for alarm in self._records.alarms(unread)}
+        for alarm_id in alarm_ids & self._result.alarms.keys():
+            names = reported_to[self._result.alarms[alarm_id].entity_id]
+            for notice in self._notices[alarm_id].values():
+                past_problems.outdate_pages(notice, names, self._now)
 
     def _collect_changed_notices(self) -> None:
         for notices in self._notices.values():

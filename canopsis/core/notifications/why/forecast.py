@@ -71,6 +71,9 @@ class _ForecastRecords:
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:  # noqa: ARG002
         return ()
 
+    def open_alarm_ids(self, entity_ids: Collection[str]) -> Iterable[str]:  # noqa: ARG002
+        return ()
+
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         known = (recipient.undelivered() for notice in self.stored.values() for recipient in notice.recipients)
         failed = {name for results in known for name, result in results.items() if result is DeliveryResult.FAILED}

@@ -108,6 +108,9 @@ class MemoryRecords:
             notice.alarm_id for notice in notices if notice.entity_id in entity_ids and (notice.break_at or 0) >= since
         }
 
+    def open_alarm_ids(self, entity_ids):
+        return [alarm.id for alarm in self.alarm_by_id.values() if alarm.open and alarm.entity_id in entity_ids]
+
     def delivery_results(self, notification_ids):
         destinations = {name: self.destination_of.get(name, "") for name in notification_ids}
         return {name: self.results.get(to, DeliveryResult.DELIVERED) for name, to in destinations.items()}
