@@ -2966,3 +2966,37 @@ def test_page_is_repeated_after_a_late_report_about_the_previous_alarm():
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
         fallback=("contact:boss", "ops-chat"),
     )
+
+
+def test_step_of_a_flapping_alarm_is_not_early_when_another_rule_has_paged():
+    assert_guarantee_holds(
+        Report(at("16:08:12.9"), "sw1", CRITICAL),
+        Report(at("16:08:36.2"), "sw1", OK),
+        Report(at("16:09:32.2"), "sw1", CRITICAL),
+        Report(at("16:09:43.9"), "sw1", OK),
+        Report(at("16:11:12.3"), "sw1", CRITICAL),
+        Report(at("16:11:30.7"), "sw1", OK),
+        Report(at("16:11:48"), "sw1", CRITICAL),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team", "ops-chat"),
+                after=120,
+                escalate=(Step(600, ("contact:boss",)),),
+                repeat=1800,
+                broken_template=True,
+            ),
+            Rule(
+                "rule1",
+                to=("rota:ops", "ops-chat"),
+                states=(CRITICAL, UNKNOWN),
+                after=30,
+                escalate=(Step(900, ("rota:dba",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 28800),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        flapping=(5, 3600),
+    )
