@@ -3000,3 +3000,16 @@ def test_step_of_a_flapping_alarm_is_not_early_when_another_rule_has_paged():
         ),
         flapping=(5, 3600),
     )
+
+
+def test_retries_before_a_snooze_count_towards_the_limit_on_waits():
+    assert_guarantee_holds(
+        Outage(at("04:00:59"), at("06:14:01"), "alice-phone", rejects=True),
+        Outage(at("04:00:59"), at("06:14:01"), "bob@example.org", rejects=False),
+        Report(at("04:23:18.7"), "sw1-h1/http", WARNING),
+        Repair(at("04:23:18.7"), "sw1-h1/http", at("04:29:18.7"), "succeeded", at("04:25:48.7")),
+        Report(at("04:42:23.1"), "sw1-h1/http", CRITICAL),
+        Act(at("05:43:32.914"), "sw1-h1/http", "snooze", on_cause=True, duration=120),
+        rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )

@@ -66,6 +66,8 @@ class Responsibilities:
         self._evaluation.interrupted = [
             run for run in active if (self._evaluation.muted_at or 0.0) < (run.muted_at or 0.0)
         ]
+        for run in (run for run in outdated if run not in self._evaluation.interrupted):
+            notice.stop_waiting(run, self._now)
         notice.end_runs(outdated)
         for run in notice.runs:
             run.muted_at = self._evaluation.muted_at
