@@ -3013,3 +3013,67 @@ def test_retries_before_a_snooze_count_towards_the_limit_on_waits():
         rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_failed_page_about_a_worse_state_does_not_count_as_a_summary():
+    assert_guarantee_holds(
+        Outage(at("07:57:22"), at("08:36:11"), "ops-chat", rejects=True),
+        Report(
+            at("07:57:28.8"),
+            "sw1-h3/app0",
+            CRITICAL,
+            key="alert10",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("07:57:28.833"), "sw1-h3/app0", "ack"),
+        Report(
+            at("07:58:26.5"),
+            "sw1-h3/app0",
+            WARNING,
+            key="alert6",
+            format="pagerduty",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("07:58:41.3"),
+            "sw1-h3/app0",
+            CRITICAL,
+            key="alert7",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Act(at("07:59:20.834"), "sw1-h3/app0", "snooze", on_cause=True, with_followers=True, duration=1800),
+        Report(
+            at("07:59:45.5"),
+            "sw1-h3/app0",
+            CRITICAL,
+            key="alert8",
+            format="pagerduty",
+            labels={"severity": "error", "priority": "P2"},
+        ),
+        Report(
+            at("07:59:48"),
+            "sw1-h3/app0",
+            CRITICAL,
+            key="alert5",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("07:59:48"),
+        ),
+        Report(
+            at("08:00:14.3"),
+            "sw1-h3/app0",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P1"},
+            started=at("08:00:14.3"),
+        ),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw1-h3", parent="sw1", team="net"),),
+        fallback=("noc",),
+    )

@@ -76,6 +76,12 @@ def _deadline_of(page: Page) -> float:
     return (page.waiting_since or page.at) + DELIVERY_TIMEOUT
 
 
+def _knows_nothing(recipient: Recipient) -> bool:
+    """Whether no page about the present problem has reached a recipient, or is on its way."""
+    page = recipient.page
+    return page is None or page.is_past or (page.result is DeliveryResult.FAILED and not recipient.delivered)
+
+
 class Escalator:
     """Sends the pages that one escalation needs now.
 
@@ -461,7 +467,8 @@ class Escalator:
         if has_joined and follows_ack and len(self._situation.alarm.alerts) > 1:
             # The alert that ended the acknowledgement is the first to join, so further ones share a summary.
             context = structs.replace(context, occasion="new_alerts")
-        if context.occasion == "new_alerts" or (has_joined and context.occasion == "worse"):
+        knows_nothing = _knows_nothing(recipient)
+        if context.occasion == "new_alerts" or (has_joined and context.occasion == "worse" and not knows_nothing):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None or context.occasion == "fallback" else recipient.delivered.at
@@ -538,10 +545,7 @@ class Escalator:
         if context.occasion == "escalation":
             return (ESCALATED,), ""
         page = recipient.page
-        knows_nothing = (
-            page is None or page.is_past or (page.result is DeliveryResult.FAILED and not recipient.delivered)
-        )
-        if page is None or knows_nothing or context.resumed_after in CAME_BACK_AFTER:
+        if page is None or _knows_nothing(recipient) or context.resumed_after in CAME_BACK_AFTER:
             return ((OPENED, FLAPS) if self._situation.is_flapping else (OPENED,)), ""
         if context.occasion == "fallback":
             return (ESCALATED,), ""
