@@ -5,6 +5,7 @@ A seed gives the same day only until a scenario is added.
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
@@ -87,7 +88,9 @@ class Variation(DayBuilder):
     def __init__(self, random: Random, day: Day) -> None:
         super().__init__(random, day.site)
         self.operations += day.operations
-        self.stories = AlertStories(self, first_number=100)
+        # Some scenarios came from variations, and already have the keys that an earlier one added.
+        numbers = [int(digits) for report in self.find_reports() for digits in re.findall(r"\d+", report.key)]
+        self.stories = AlertStories(self, first_number=max(numbers, default=0) + 1)
 
     def find_reports(self, entity: str = "") -> list[Report]:
         reports = (operation for operation in self.sorted_operations() if isinstance(operation, Report))
