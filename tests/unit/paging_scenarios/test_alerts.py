@@ -3077,3 +3077,23 @@ def test_failed_page_about_a_worse_state_does_not_count_as_a_summary():
         hosts=(Host("sw1-h3", parent="sw1", team="net"),),
         fallback=("noc",),
     )
+
+
+def test_returning_alert_is_paged_after_hours_although_the_other_reached_nobody():
+    assert_guarantee_holds(
+        Report(at("12:51:52"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        Repair(at("12:51:52"), "sw2-h0/app0", at("12:57:52"), "runner_dies", at("13:01:52")),
+        DisableUser(at("12:52:38.7"), "boss"),
+        Report(at("12:54:09"), "sw2-h0/app0", OK),
+        Report(at("12:56:06"), "sw2-h0/app0", CRITICAL),
+        Report(at("12:58:53"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("alarm:team",),
+                escalate=(Step(600, ("contact:boss",)),),
+                hours=(at("01:00:00"), at("12:57:00")),
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+    )

@@ -175,18 +175,22 @@ class Waits:
         # Each team has its own summaries, so the oldest page decides.
         pages = (recipient.page for recipient in notice.recipients if recipient.is_current)
         paged_at = min((page.at for page in pages if page), default=inf)
-        if not notice.runs or paged_at == inf:
+        if not notice.runs or (paged_at == inf and self._alerts is None):
             return False
         if self._alerts is None:
             is_worse = all(
                 recipient.page.severity < notice.severity for recipient in notice.recipients if recipient.page
             )
             return is_worse and rule.act.reports_worse and rule.is_active(notice.worsened_at)
-        for tracked in (tracked for tracked in self._alerts.find_due() if paged_at < tracked.news_at):
+        for tracked in self._alerts.find_due():
+            owners = self._alerts.owners_of(tracked)
+            has_begun = bool(tracked.paged) or any(run.serves(owners) for run in notice.runs)
+            if has_begun and tracked.news_at <= paged_at:
+                continue
             has_steps_left = tracked.progress is not None and tracked.progress.step + 1 < len(rule.act.steps)
             # An alert that nobody was paged for is owed its first page, whatever it has done since it fell due.
             fell_due_at = max(tracked.changed_at if tracked.paged else 0.0, tracked.since + self._evaluation.after)
-            lacks_page = not tracked.is_reported or self._awaits_summary(tracked, self._alerts.owners_of(tracked))
+            lacks_page = not tracked.is_reported or self._awaits_summary(tracked, owners)
             if has_steps_left or (lacks_page and rule.is_active(fell_due_at)):
                 return True
         return False
