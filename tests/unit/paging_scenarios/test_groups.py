@@ -1364,3 +1364,21 @@ def test_retries_for_a_cause_count_towards_the_limit_of_its_former_follower():
         ),
         fallback=("contact:boss",),
     )
+
+
+def test_retries_for_an_acknowledged_cause_count_towards_the_limit_of_its_former_follower():
+    assert_guarantee_holds(
+        Report(at("06:33:39.3"), "sw1-h1", UNKNOWN),
+        Report(at("06:33:39.4"), "sw1", UNKNOWN),
+        Repair(at("06:33:39.4"), "sw1", at("06:39:39.4"), "runner_dies", at("06:43:39.4")),
+        Outage(at("06:38:35"), at("09:28:13"), "alice-phone", rejects=False),
+        Report(at("07:09:57.6"), "sw1", OK),
+        Act(at("07:10:30.308"), "sw1", "ack"),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800),
+            Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        fallback=("contact:boss",),
+    )

@@ -81,8 +81,8 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
                 notice.owed_until = situation.now + MAX_CAUSE_WAIT
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
-            elif situation.cause is None:
-                notice.waited = max(notice.waited, of_cause.waited)
+        if situation.cause is None:
+            notice.waited = max(notice.waited, of_cause.waited)
     # A mute of the group has ended its escalation.
     joined_at = 0.0 if notice.problem is None else notice.problem.joined_at
     moves = (change.at for change in situation.changes if JOIN in change.words or LEAVE in change.words)
