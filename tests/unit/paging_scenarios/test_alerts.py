@@ -2611,6 +2611,7 @@ def test_past_problem_is_reported_although_it_is_snoozed_after_its_end():
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        flapping=(3, 600),
     )
 
 
@@ -3012,6 +3013,7 @@ def test_retries_before_a_snooze_count_towards_the_limit_on_waits():
         Act(at("05:43:32.914"), "sw1-h1/http", "snooze", on_cause=True, duration=120),
         rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        per_minute=1,
     )
 
 
