@@ -309,7 +309,8 @@ class AlarmEngine(Engine):
         closed = [entity for entity, newest in results.items() if newest.state and self._memory[entity].alarm is None]
         for entity, last_ok in (ctx.ask(alarms.last_ok_times, closed) if closed else {}).items():
             known = self._memory[entity]
-            # An alert that expired or was resolved has not been OK since. A plain check may be soft, and follow an OK.
+            # If the newest check belongs to an alert with a key, the alarm closed without an OK, such as by expiry.
+            # A check without a key proves less: it may be a soft failure that came after an OK.
             known.earlier_ok, known.was_failing = last_ok, bool(results[entity].alert_fingerprint)
 
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:

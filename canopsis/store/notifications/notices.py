@@ -135,9 +135,9 @@ def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 
 def waking_notifying(now: float) -> Update:
-    """Return the write that schedules an immediate re-evaluation of the alarms whose recipients an edit can change."""
+    """Return the write that wakes the alarms that are escalating, acknowledged or waiting for a shift to begin."""
     is_active = {"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}
-    # These are held after their rule's hours. Their timer finds them without reading every follower of a storm.
+    # The condition on ``wake_at`` lets MongoDB use that index, instead of reading every follower of a storm.
     awaits_shift = {"wake_at": {"$gt": now}, "runs.obstacles.reason": "gap"}
     return _wake_update({"$or": [is_active, awaits_shift]}, now)
 

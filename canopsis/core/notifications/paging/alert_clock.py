@@ -175,7 +175,8 @@ class AlertClocks:
         if notice.break_at is not None and at < notice.break_at + RECOVERY_TIME:
             tracked = self._adopt(AlertMatch("", notice.worst_state), "")
             tracked.break_at, tracked.was_due = notice.break_at, notice.was_due
-            # If it needs a report, the next page quotes it. Its own alarm may be resolved already.
+            # If nobody was notified of the check, the next page lists it as ended and needs a text for it. The
+            # check's output is no longer available if it belonged to an earlier alarm.
             is_same_alarm = self._situation.alarm.created <= notice.break_at
             text = self._situation.alarm.initial_output if is_same_alarm else title_of(self._situation.alert)
             tracked.text, tracked.observed_at = text[:MAX_TEXT], notice.break_at

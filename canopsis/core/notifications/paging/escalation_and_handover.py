@@ -77,7 +77,7 @@ def _deadline_of(page: Page) -> float:
 
 
 def _knows_nothing(recipient: Recipient) -> bool:
-    """Whether no page about the present problem has reached a recipient, or is on its way."""
+    """Whether a recipient has neither received a page about the present problem, nor has one pending."""
     page = recipient.page
     return page is None or page.is_past or (page.result is DeliveryResult.FAILED and not recipient.delivered)
 
@@ -290,7 +290,7 @@ class Escalator:
         return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
 
     def _has_alert_ended(self, page: Page) -> bool:
-        """Whether an alert of this escalation has ended since a page, without having reached anybody."""
+        """Whether one of this escalation's alerts ended after ``page`` was queued, and nobody was notified of it."""
         ended_ids = {
             tracked.id for tracked in self.notice.alerts if tracked.needs_report and page.at < tracked.observed_at
         }

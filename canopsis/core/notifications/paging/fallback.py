@@ -89,7 +89,7 @@ def _uncovered_alarms(
 
 
 def _left_uncovered(problems: Sequence[Problem], *, of: Escalator, by: Escalator) -> list[Problem]:
-    """Return those problems of one escalation for which the page of another does not stand in."""
+    """Return the problems of the escalation ``of`` that the pages of the escalation ``by`` do not cover."""
     # The other rule's page may be older than a problem, or than a worse state that it does not report.
     misses_worse_state = of.rule.reports_worse and not by.rule.reports_worse
     began_later = of.notice.began_at > by.notice.began_at

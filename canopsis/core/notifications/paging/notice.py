@@ -361,7 +361,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def gaps(self) -> list[Verdict]:
-        """The rotas of its steps so far in which nobody was on call."""
+        """The rotas that had nobody on call, among the steps that this escalation has reached."""
         return [obstacle for obstacle in self.obstacles if obstacle.reason == "gap" and self.escalates]
 
     @property

@@ -72,7 +72,8 @@ def past_problem_of(notice: Notice) -> PastProblem:
 def begin_report(notice: Notice, situation: Situation) -> None:
     """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
     if notice.is_failing and notice.past is not None:
-        # The report may have been for its followers, so it is still owed if the alarm recovers before its page.
+        # The alarm is failing again, so a page replaces the report. Keep ``was_due``, so that the report is still sent
+        # if the alarm recovers before that page.
         notice.past, notice.was_due = None, True
     needs_report = notice.was_due and not notice.is_reported
     if notice.is_failing or not (needs_report or (notice.past is None and _unreported_alerts(notice))):
@@ -169,9 +170,9 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
 
 
 def cancel_report(notice: Notice, *, successor: Notice) -> list[str]:
-    """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait.
+    """Move a "Was CRITICAL" report to the entity's new alarm. Return the ids of its unsent messages, to withdraw them.
 
-    ``successor`` is the notice of the new alarm. It takes the report over, because it may have recovered already.
+    ``successor`` is the notice of the new alarm. It sends the report only if that alarm is not failing.
     """
     if notice.past is not None:
         successor.past, successor.owners, notice.past = notice.past, list(notice.owners), None

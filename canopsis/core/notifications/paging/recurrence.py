@@ -38,7 +38,7 @@ def continue_problem(earlier: Notice, notice: Notice) -> None:
             for recipient in source.recipients:
                 recipient.incident = recipient.incident or earlier.alarm_id
                 if earlier.unmuted_at is None:
-                    # The mute has ended with its alarm, so a page from before it covers nothing any more.
+                    # The earlier alarm was muted when it closed. The new one is not, so it needs a new page.
                     recipient.page = recipient.delivered = recipient.ladder = None
                 notice.recipients.append(recipient)
 

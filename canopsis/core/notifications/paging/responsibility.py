@@ -280,7 +280,8 @@ class Responsibilities:
             return self._now
         on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
         if on_call.destinations and self._situation.is_flapping:
-            return self._now  # Flapping has shortened the rule's delay only now, so the page has not waited.
+            # Flapping shortens the rule's delay, which moves ``due_at`` into the past although no page has waited.
+            return self._now
         step_at = due_at
         for name in on_call.destinations:
             pages = (recipient.page for recipient in self._situation.recipients_named(name))

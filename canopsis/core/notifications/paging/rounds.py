@@ -528,7 +528,10 @@ class _Round:
                 notice.close()
 
     def _repeat_pages_after_reports(self) -> None:
-        """Page again whoever gets "Was CRITICAL" for an entity's old alarm after the page for its new one."""
+        """Repeat an open alarm's page to anyone who is now sent "Was CRITICAL" about an earlier alarm of its entity.
+
+        Otherwise their newest message would suggest that the problem is over.
+        """
         reported_to: dict[str, set[str]] = {}
         for alarm_id, messages in self._messages.items():
             alarm = self._result.alarms[alarm_id]

@@ -90,7 +90,8 @@ def keeps_own_escalation(
             # The problem can be older than the rule that measures it.
             began_at = min(notice.since, alarm.updated)
             began_well_before = began_at < cause.updated - max(INDEPENDENT_LEAD, rule.act.after)
-            # After the rule's hours, the cause starts no escalation that could wait for the next shift instead.
+            # This escalation still has to page the next shift. The cause cannot take it over, because no escalation
+            # starts outside the rule's hours.
             awaits_shift = any(run.gaps for run in notice.runs) and not rule.is_active(now)
             if began_well_before or awaits_shift:
                 return True

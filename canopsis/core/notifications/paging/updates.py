@@ -146,7 +146,7 @@ class Updater:
             has_new_state = False  # Somebody is working on it, and a check can swing between two states for hours.
         words = [word for word in change.words if word in self._on and word != RESOLVED]
         if self._pages or notice.rule == BY_HAND:
-            # Only a page announces a problem. An update that did so would look like a second one.
+            # An update that says "opened" would look like a second page.
             words = [word for word in words if word != OPENED]
         words = [word for word in words if has_new_state or word not in STATE_WORDS]
         takeover = [word for word in change.words if word in _TAKING_OVER and word not in words]
@@ -156,7 +156,7 @@ class Updater:
         paged = {message.destination for message in self._situation.messages if message.is_page}
         paged |= self._find_paged_when_due(change)
         for name, destination in self._subscribers.items():
-            # Those who are being paged see the present state in that page.
+            # A page already shows the new state, so its recipients need no separate update about that.
             own_words = [word for word in words if name not in paged or word not in (*STATE_WORDS, FLAPS)]
             if self._must_learn_of_takeover(destination, change):
                 own_words += takeover

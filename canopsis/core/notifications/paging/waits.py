@@ -100,7 +100,10 @@ class Waits:
         return Verdict("grouping", until=min(self._now + interval, until, self._wait_limit))
 
     def _mute_of_each_alert(self) -> Verdict | None:
-        """For a rule that tracks no alerts, return a mute if each alert has one, although the alarm has none."""
+        """For a rule with a notifier, return a mute if all alerts are muted.
+
+        The alarm itself shows none if, for example, one alert is acknowledged and another is snoozed.
+        """
         if self._rule.act.mode is Mode.PAGING or len(self._alarm.alerts) <= 1:
             return None
         mutes = [holds.find_mute(subject) for subject in subjects_of(self._situation.alert)]
@@ -188,7 +191,7 @@ class Waits:
             if has_begun and tracked.news_at <= paged_at:
                 continue
             has_steps_left = tracked.progress is not None and tracked.progress.step + 1 < len(rule.act.steps)
-            # An alert that nobody was paged for is owed its first page, whatever it has done since it fell due.
+            # Until an alert's first page, a recovery or a change of state does not move the time when it fell due.
             fell_due_at = max(tracked.changed_at if tracked.paged else 0.0, tracked.since + self._evaluation.after)
             lacks_page = not tracked.is_reported or self._awaits_summary(tracked, owners)
             if has_steps_left or (lacks_page and rule.is_active(fell_due_at)):
