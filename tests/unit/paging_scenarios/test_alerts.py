@@ -2485,7 +2485,7 @@ def test_an_acknowledged_warning_is_paged_when_it_returns_to_a_state_that_was_ov
     )
 
 
-def test_page_from_before_a_worse_state_does_not_stand_in_for_a_rule_that_names_nobody():
+def test_alarm_is_marked_not_notified_if_an_alert_gets_worse_and_its_rule_reaches_nobody():
     assert_guarantee_holds(
         Report(
             at("13:20:17.3"),
@@ -2662,7 +2662,7 @@ def test_firing_alerts_continue_from_the_step_of_an_ended_one():
     )
 
 
-def test_new_snooze_replaces_that_of_a_recovered_alert():
+def test_returning_alert_is_paged_if_a_newer_snooze_has_replaced_its_own():
     assert_guarantee_holds(
         Report(
             at("07:47:02.3"),
@@ -2710,7 +2710,7 @@ def test_new_snooze_replaces_that_of_a_recovered_alert():
     )
 
 
-def test_override_after_hours_gets_the_step_that_found_nobody():
+def test_override_that_fills_a_gap_in_a_step_is_paged_after_the_rules_hours():
     assert_guarantee_holds(
         Report(at("17:57:17.1"), "sw1-h1/sql", CRITICAL),
         Override(at("18:16:21"), at("19:08:20"), "dba", "carol"),
@@ -2730,7 +2730,7 @@ def test_override_after_hours_gets_the_step_that_found_nobody():
     )
 
 
-def test_plain_check_that_ended_unreported_is_named_with_the_next_alert():
+def test_next_page_lists_a_check_that_recovered_before_anybody_was_notified():
     assert_guarantee_holds(
         Report(at("18:03:02.5"), "sw1-h1/app0", CRITICAL),
         Repair(at("18:03:02.5"), "sw1-h1/app0", at("18:04:02.5"), "succeeded", at("18:03:05.5")),
@@ -3003,7 +3003,7 @@ def test_step_of_a_flapping_alarm_is_not_early_when_another_rule_has_paged():
     )
 
 
-def test_retries_before_a_snooze_count_towards_the_limit_on_waits():
+def test_alarm_is_marked_not_notified_within_ten_minutes_of_waits_despite_a_snooze():
     assert_guarantee_holds(
         Outage(at("04:00:59"), at("06:14:01"), "alice-phone", rejects=True),
         Outage(at("04:00:59"), at("06:14:01"), "bob@example.org", rejects=False),
@@ -3017,7 +3017,7 @@ def test_retries_before_a_snooze_count_towards_the_limit_on_waits():
     )
 
 
-def test_failed_page_about_a_worse_state_does_not_count_as_a_summary():
+def test_new_alert_is_sent_at_once_to_a_destination_whose_pages_have_all_failed():
     assert_guarantee_holds(
         Outage(at("07:57:22"), at("08:36:11"), "ops-chat", rejects=True),
         Report(
@@ -3081,7 +3081,7 @@ def test_failed_page_about_a_worse_state_does_not_count_as_a_summary():
     )
 
 
-def test_returning_alert_is_paged_after_hours_although_the_other_reached_nobody():
+def test_returning_alert_is_paged_after_hours_although_another_alert_reached_nobody():
     assert_guarantee_holds(
         Report(at("12:51:52"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
         Repair(at("12:51:52"), "sw2-h0/app0", at("12:57:52"), "runner_dies", at("13:01:52")),

@@ -1009,7 +1009,7 @@ def test_an_earlier_page_of_another_rule_does_not_cover_the_new_alert_of_a_follo
     )
 
 
-def test_page_for_one_team_of_a_follower_does_not_stand_in_for_its_alert_without_a_team():
+def test_fallback_is_paged_for_a_followers_alert_without_a_team_although_another_team_was_paged():
     assert_guarantee_holds(
         SaveRule(at("07:15:07.6"), Rule("rule0", to=("alarm:team",), repeat=3600, terse=True)),
         Window(at("15:27:01"), at("15:47:21"), "sw2-h0"),
@@ -1158,7 +1158,7 @@ def test_next_shift_is_paged_for_an_alarm_that_joined_a_group_after_hours():
     )
 
 
-def test_report_about_an_ended_alert_of_a_follower_does_not_stand_in_for_a_page():
+def test_firing_alert_is_paged_right_after_a_report_about_an_ended_one():
     assert_guarantee_holds(
         Report(at("11:51:43"), "sw1-h1", UNKNOWN),
         Repair(at("11:55:32.8"), "sw1-h1/app3", at("12:01:32.8"), "succeeded", at("11:55:35.8")),
@@ -1266,7 +1266,7 @@ def test_expired_alert_returns_as_a_follower_after_a_restart_of_the_worker():
     )
 
 
-def test_cause_that_returns_after_an_acknowledgement_is_paged_although_a_follower_was():
+def test_cause_that_fails_again_after_an_acknowledgement_gets_a_new_page():
     assert_guarantee_holds(
         Report(at("05:44:31.2"), "sw2", CRITICAL),
         Report(at("05:44:50.5"), "sw2", OK),
@@ -1349,7 +1349,7 @@ def test_cause_is_paged_again_after_the_report_about_its_former_follower():
     )
 
 
-def test_retries_for_a_cause_count_towards_the_limit_of_its_former_follower():
+def test_ungrouped_alarm_reaches_the_fallback_in_time_when_its_cause_had_used_up_the_retries():
     assert_guarantee_holds(
         Report(at("06:33:39.3"), "sw1-h1", UNKNOWN),
         Report(at("06:33:39.4"), "sw1", UNKNOWN),
@@ -1366,7 +1366,7 @@ def test_retries_for_a_cause_count_towards_the_limit_of_its_former_follower():
     )
 
 
-def test_retries_for_an_acknowledged_cause_count_towards_the_limit_of_its_former_follower():
+def test_ungrouped_alarm_reaches_the_fallback_in_time_although_its_cause_was_acknowledged():
     assert_guarantee_holds(
         Report(at("06:33:39.3"), "sw1-h1", UNKNOWN),
         Report(at("06:33:39.4"), "sw1", UNKNOWN),
