@@ -302,6 +302,19 @@ def test_a_page_still_queued_when_its_alarm_resolves_is_withdrawn(site):
     assert sorted(site.db["notifications"].distinct("state")) == ["sent", "withdrawn"]
 
 
+def test_a_page_is_repeated_if_a_report_about_the_previous_alarm_arrives_after_it(site):
+    site.unreachable = {"first", "third"}
+    site.rule(escalate=[{"after": "10m", "to": ["third"]}, {"after": "10m", "to": ["second"]}])
+    site.rule("warnings", pattern={"state": 1}, to=["second"])
+    site.check(2)
+    site.run(10)
+    site.check(0)
+    assert site.run(330, step=30) == []
+    site.check(1)
+    assert site.run(6) == ["second web/disk opened"]
+    assert site.run(3 * MINUTE, step=30) == ["second web/disk opened resolve", "second web/disk opened"]
+
+
 def test_late_results_do_not_hide_a_services_last_ok_after_a_restart(site):
     site.rule()
     before_the_host_failed = site.now - 10 * MINUTE
