@@ -72,5 +72,6 @@
       - "{{ environment_storage_hosts }}"
       - "{{ environment_storage_replica_set }}"
       - "{{ environment_storage_database }}"
+      - "{{ canopsis_failover_seconds | default(15) | int }}"
       - "{{ [environment_proxy_url, environment_proxy_login, environment_proxy_no_proxy] }}"
       - "{{ environment_releases['canopsis'] | default('') }}"
