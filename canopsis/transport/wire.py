@@ -15,6 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from functools import lru_cache
+from math import inf
 from struct import Struct
 from typing import Any
 
@@ -385,6 +386,11 @@ class BufferedTcp(_Buffered, TCPTransport):  # type: ignore[misc]
 class BufferedTls(_Buffered, SSLTransport):  # type: ignore[misc]
     """py-amqp's transport over TLS, with buffered reads."""
 
+    def _shutdown_transport(self) -> None:
+        """Send TLS's close_notify. py-amqp would also wait for the broker's, which a dead broker never sends."""
+        self.sock.setblocking(False)
+        super()._shutdown_transport()
+
 
 class WireConnection(pyamqp.Connection):
     """A py-amqp connection that uses the buffered transports."""
@@ -411,12 +417,14 @@ class WireConnection(pyamqp.Connection):
     def blocking_read(self, timeout: float | None = None) -> bool:
         """Handle one frame, waiting up to ``timeout`` seconds for it.
 
-        Without a ``timeout``, the read timeout applies, whereas py-amqp would wait forever.
+        Without a ``timeout``, the read timeout applies, whereas py-amqp would wait forever. The wait also ends once
+        the broker has missed two heartbeats, including those that it missed before this call.
         """
         transport = self.transport
         timeout = self.read_timeout if timeout is None else timeout
         while (frame := transport.next_frame()) is None:
-            if not transport.fill(timeout):
+            dead_at = transport.received_at + 2 * (self.heartbeat or inf)
+            if not transport.fill(min(timeout, max(0.0, dead_at - time.monotonic()))):
                 raise TimeoutError("the broker did not answer in time")
         return bool(self.on_inbound_frame(frame))
 

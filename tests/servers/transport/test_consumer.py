@@ -282,6 +282,17 @@ def test_a_frozen_broker_is_noticed(rabbitmq, queue):
         assert time.monotonic() - heard > 1.0
 
 
+@pytest.mark.own_server("rabbitmq")
+def test_a_request_counts_the_heartbeats_that_the_broker_missed_before_it(rabbitmq):
+    connection = connect(replace(rabbitmq.settings(), heartbeat=30.0))
+    with rabbitmq.frozen():
+        began = time.monotonic()
+        connection.wire.transport.received_at = began - 59
+        with pytest.raises(TransportError, match="did not answer"):
+            connection.channel()
+        assert time.monotonic() - began < connection.settings.write_timeout / 2
+
+
 @pytest.mark.long
 def test_a_killed_broker_is_detected_and_reconnected_after_restart(killable_broker):
     queue = queue_name("mortal", 0)

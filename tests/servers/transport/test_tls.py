@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import dataclass, field, replace
 
 import pytest
@@ -115,3 +116,11 @@ def test_a_plaintext_connection_to_a_tls_port_fails_without_hanging(broker):
     settings = replace(broker.settings(), hosts=((HOST, broker.tls_port),), connect_timeout=2.0)
     with pytest.raises(TransportError, match=str(broker.tls_port)):
         connect(settings)
+
+
+def test_dropping_a_connection_does_not_wait_for_a_frozen_broker(broker):
+    connection = connect(replace(broker.tls_settings(), heartbeat=30.0))
+    with broker.frozen():
+        began = time.monotonic()
+        connection.drop()
+        assert time.monotonic() - began < connection.settings.write_timeout / 2
