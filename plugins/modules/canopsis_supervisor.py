@@ -35,6 +35,10 @@ options:
     type: bool
     default: false
   wait: {description: Wait until the programs run and answer., type: bool, default: true}
+  await_engines:
+    description: The programs are engines. If those of another host work, wait until these work too.
+    type: bool
+    default: false
   timeout: {description: Seconds a program may take., type: float, default: 120}
   state: {description: Whether programs run or are removed., type: str, choices: [started, absent], default: started}
 author: [Canopsis]
@@ -87,6 +91,7 @@ ARGUMENTS: dict[str, Any] = {
     "written": {"type": "list", "elements": "str", "default": []},
     "hold": {"type": "bool", "default": False},
     "wait": {"type": "bool", "default": True},
+    "await_engines": {"type": "bool", "default": False},
     "timeout": {"type": "float", "default": 120},
     "state": {"type": "str", "choices": ["started", "absent"], "default": "started"},
 }
@@ -144,6 +149,13 @@ class Site:
         for name in names:
             services.start(self.prefix, name, self.say, timeout)
 
+    def await_engines(self, names: list[str], timeout: float) -> None:
+        try:
+            from canopsis.ops.upgrade import rolling_restart  # noqa: PLC0415 - not in every release
+        except ImportError:
+            return  # The host was rolled back to 1.1.0 or earlier.
+        rolling_restart.await_engines(self.prefix, names, self.say, timeout)
+
 
 def run(module: AnsibleModule) -> dict[str, Any]:
     params = module.params
@@ -157,7 +169,10 @@ def run(module: AnsibleModule) -> dict[str, Any]:
     if not module.check_mode:
         site.apply(steps)
         if params["wait"] and params["state"] == "started":
-            site.await_ready([name for name in params["programs"] if name not in held], params["timeout"])
+            current = [name for name in params["programs"] if name not in held]
+            site.await_ready(current, params["timeout"])
+            if params["await_engines"]:
+                site.await_engines(current, params["timeout"])
     return _result((["start supervisord"] if started else []) + steps.lines, held)
 
 

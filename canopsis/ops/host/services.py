@@ -56,12 +56,19 @@ def service_names(prefix: Prefix) -> list[str]:
 
 
 def start(
-    prefix: Prefix, service: str, say: ProgressCallback, timeout: float = START_TIMEOUT, *, fresh: bool = False
+    prefix: Prefix,
+    service: str,
+    say: ProgressCallback,
+    timeout: float = START_TIMEOUT,
+    *,
+    fresh: bool = False,
+    probe: Probe | None = None,
 ) -> list[ProgramOutcome]:
     """Start the programs of ``service`` that are not running yet, and wait until all are ready.
 
-    Pass ``fresh`` if supervisord has just started, so that no program is reported as "already running". Raises
-    SiteError, with the end of the program's log, if a program is not ready within ``timeout``.
+    Pass ``fresh`` if supervisord has just started, so that no program is reported as "already running".
+    ``probe`` replaces the programs' usual readiness probes. Raises SiteError, with the end of the program's log, if a
+    program is not ready within ``timeout``.
     """
     files = programs.read_all(prefix)
     names = programs.members(service, files)
@@ -72,7 +79,7 @@ def start(
     running = {name for name in names if not fresh and _state(before, name) == RUNNING}
     _request_start(supervisor, before, [name for name in names if name not in running])
     watches = {name: StartupWatch(prefix, files[name], name in running, stale=name in stale) for name in names}
-    return _await_ready(supervisor, watches, say, timeout)
+    return _await_ready(supervisor, watches, say, timeout, custom_probe=probe)
 
 
 def stop(prefix: Prefix, service: str, say: ProgressCallback) -> list[ProgramOutcome]:
@@ -250,10 +257,15 @@ class StartupWatch:
 
 
 def _await_ready(
-    supervisor: Supervisor, watches: Mapping[str, StartupWatch], say: ProgressCallback, timeout: float
+    supervisor: Supervisor,
+    watches: Mapping[str, StartupWatch],
+    say: ProgressCallback,
+    timeout: float,
+    *,
+    custom_probe: Probe | None,
 ) -> list[ProgramOutcome]:
     begin = time.monotonic()
-    left = {name: (watch, probe_of(watch.prefix, watch.file)) for name, watch in watches.items()}
+    left = {name: (watch, custom_probe or probe_of(watch.prefix, watch.file)) for name, watch in watches.items()}
     ready: dict[str, ProgramOutcome] = {}
 
     def all_ready() -> bool:
