@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection, HTTPSConnection
@@ -19,6 +20,7 @@ from pathlib import Path
 import mishaps
 import plays
 import pytest
+import releases
 import site_hosts as site
 import yaml
 from playwright.sync_api import expect, sync_playwright
@@ -32,6 +34,8 @@ ADDRESS, THIS_MACHINE = "10.90.0.100", "10.90.0.1"
 ALERTMANAGER_PORT = 9093
 OUTAGE_SECONDS = 30
 SATURATED_SECONDS = 20 * 60
+BUSY_LOOP_ON_EACH_CORE = "for _ in $(seq $(nproc)); do while :; do :; done & done; wait"
+STEADY_EVENT = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}
 CA_FILE = plays.inventory() / "group_vars/canopsis/tls/ca.pem"
 
 
@@ -133,19 +137,6 @@ def test_another_host_reaches_the_console_but_not_the_cluster_ports(hosts):
     assert open_ports == [22, 5672]
 
 
-def test_a_rolling_restart_of_the_web_servers_fails_no_request(hosts, key):
-    event = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}
-    before, statuses = [site.pids(hosts[name], "gunicorn") for name in ALL], set()
-    with ThreadPoolExecutor(1) as pool:
-        run = pool.submit(plays.succeed, "playbooks/webserver.yml", "-e", "webserver_threads=15")
-        while not run.done():
-            statuses.add(request("POST", "/api/v1/events", event, key=key))
-            threading.Event().wait(0.1)
-        run.result()
-    assert statuses == {202}
-    assert all(pids != site.pids(hosts[name], "gunicorn") for name, pids in zip(ALL, before, strict=True))
-
-
 def read_failovers(host, secret):
     """Return what changes whenever a part of the site takes a host or a program for dead."""
     broker_log = host.file(f"{site.PREFIX}/var/log/rabbitmq/rabbitmq.log").content_string
@@ -165,13 +156,15 @@ def test_saturated_cores_cause_no_failover_and_no_warning(hosts, pager, key, sec
     site.eventually(lambda: all("notifies   pager" in site.as_user(hosts[name], watchdog) for name in ALL), True, 120)
     before = {name: read_failovers(hosts[name], secret) for name in ALL}
 
-    event, statuses = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}, set()
+    statuses = set()
     with ExitStack() as stack:
-        for _ in range(2 * os.cpu_count()):
-            stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"])).kill)
+        # The loops run on the hosts. Outside, their share of the CPU would depend on this machine's cgroups.
+        for name in ALL:
+            hosts[name].check_output("systemd-run --unit busy sh -c %s", BUSY_LOOP_ON_EACH_CORE)
+            stack.callback(hosts[name].check_output, "systemctl is-active busy && systemctl stop busy")
         deadline = time.monotonic() + SATURATED_SECONDS
         while time.monotonic() < deadline:
-            statuses.add(request("POST", "/api/v1/events", event, key=key))
+            statuses.add(request("POST", "/api/v1/events", STEADY_EVENT, key=key))
             threading.Event().wait(1)
 
     assert request("PUT", settings, {"fallback": []}, key=key) == 200
@@ -239,14 +232,52 @@ def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, v
     site.eventually(read_health, (0, set(ALL)), 120)
 
 
-def test_a_host_joins_through_the_firewall_and_a_second_run_changes_nothing(hosts, tmp_path):
+@pytest.fixture
+def larger(tmp_path):
+    """Return an inventory in which the fourth host runs engines too."""
     inventory = yaml.safe_load((plays.inventory() / "hosts.yml").read_text())
     inventory["canopsis"]["children"]["engines"] = {"hosts": dict.fromkeys((*ALL, "site4"))}
-    larger = plays.other_inventory(tmp_path, ())
-    (larger / "hosts.yml").write_text(yaml.safe_dump(inventory))
+    folder = plays.other_inventory(tmp_path / "inventory", ())
+    (folder / "hosts.yml").write_text(yaml.safe_dump(inventory))
+    return folder
+
+
+def test_a_host_joins_through_the_firewall_and_a_second_run_changes_nothing(hosts, larger):
     assert f"The console is at https://{ADDRESS}." in plays.succeed("site.yml", of=larger)
     assert can_connect(hosts["site4"], "site1", 27017)
     assert set(plays.changes(plays.succeed("site.yml", of=larger)).values()) == {0}
+
+
+def test_engines_that_cannot_reach_the_broker_are_not_rolled_out_to_a_second_host(hosts):
+    before = [site.pids(hosts[name], "engine run") for name in ALL[1:]]
+    typo = plays.inventory() / "group_vars/canopsis/typo.yml"
+    typo.write_text("environment_amqp_vhost: no-such-vhost\n")
+    try:
+        assert "waiting for the broker" in plays.refuse("playbooks/engines.yml")
+    finally:
+        typo.unlink()
+    assert [site.pids(hosts[name], "engine run") for name in ALL[1:]] == before
+    plays.succeed("playbooks/engines.yml")
+
+
+def test_a_rolling_update_fails_no_request(hosts, key, larger, tmp_path):
+    source = releases.next_release(tmp_path / "next", ("mongodb", "rabbitmq-server", "canopsis"))
+
+    def read_processes():
+        programs = ("/mongod ", "/beam.smp ", "gunicorn", "engine run")
+        return {(name, process) for name in ALL for process in site.pids(hosts[name], *programs)}
+
+    before, statuses = read_processes(), Counter()
+    with ThreadPoolExecutor(1) as pool:
+        run = pool.submit(plays.succeed, "playbooks/upgrade.yml", *source, "-e", "upgrade_backup=false", of=larger)
+        while not run.done():
+            statuses[request("POST", "/api/v1/events", STEADY_EVENT, key=key)] += 1
+            statuses[request("GET", "/api/v1/alarms?limit=1", key=key)] += 1
+            threading.Event().wait(0.5)
+        run.result()
+    sys.stdout.write(f"responses during the update: {dict(statuses)}\n")
+    assert statuses.keys() == {200, 202}
+    assert before and before.isdisjoint(read_processes())
 
 
 def test_the_console_is_reachable_while_the_engines_are_down(hosts):

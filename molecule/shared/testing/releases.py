@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -30,6 +31,17 @@ def bundle(release: str, source: Path = ROOT, packages: tuple[str, ...] = ()) ->
     """Return the options that give hosts of the Debian ``release`` the packages of ``source``."""
     engine, images = making.settle_engine([release])
     return "-e", f"canopsis_bundle={making.make_bundle(engine, images[release], release, source, packages)}"
+
+
+def next_release(folder: Path, packages: tuple[str, ...]) -> tuple[str, str]:
+    """Copy the checkout to ``folder`` with new builds of ``packages``, and return the options that deploy it."""
+    shutil.copytree(ROOT, folder, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
+    for package in packages:
+        for control in (folder / "packages" / package).glob("control*"):
+            control.write_text(
+                control.read_text().replace("\nbuild() {\n", '\nbuild() {\n    touch "$STAGE/changed"\n')
+            )
+    return "-e", f"environment_source={folder}"
 
 
 def deploy(commit: str) -> None:

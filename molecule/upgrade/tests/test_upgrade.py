@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import random
-import shutil
 import sys
 import threading
 import time
@@ -301,13 +300,9 @@ def peak_unreachable(story: Story, over: threading.Event, found: dict[str, int])
 def test_all_packages_can_be_updated_and_rolled_back_under_load(
     story: Story, trixie: tuple[str, ...], tmp_path: Path
 ) -> None:
-    newer = tmp_path / "newer"
-    shutil.copytree(site.ROOT, newer, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
     packages = ("mongodb", "erlang", "rabbitmq-server", "collectd", "canopsis")
-    for package in packages:
-        control = newer / "packages" / package / "control"
-        control.write_text(control.read_text().replace("\nbuild() {\n", '\nbuild() {\n    touch "$STAGE/changed"\n'))
-    source, over, away = ("-e", f"environment_source={newer}"), threading.Event(), dict[str, int]()
+    source = releases.next_release(tmp_path / "newer", packages)
+    over, away = threading.Event(), dict[str, int]()
     before = {package: story.in_use(package) for package in packages}
 
     def work() -> None:
