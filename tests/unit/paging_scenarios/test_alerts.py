@@ -3099,3 +3099,21 @@ def test_returning_alert_is_paged_after_hours_although_another_alert_reached_nob
         ),
         hosts=(Host("sw2-h0", parent="sw2"),),
     )
+
+
+def test_unreachable_person_gets_their_summary_although_another_team_acknowledges_first():
+    prod = {"monitor": "prod"}
+    assert_guarantee_holds(
+        Outage(at("17:23:13"), at("18:24:10"), "bob@example.org", rejects=False),
+        Report(at("17:46:24"), "sw2-h0/app0", CRITICAL, key="alert8", labels={"monitor": "staging"}),
+        Report(at("17:47:29"), "sw2-h0/app0", CRITICAL, key="alert1", labels=prod),
+        Report(at("17:48:41"), "sw2-h0/app0", WARNING, key="alert9", labels=prod),
+        Report(at("17:49:11"), "sw2-h0/app0", WARNING, key="alert6", labels=prod),
+        Act(at("17:51:14"), "sw2-h0/app0", "ack"),
+        rules=(
+            Rule("rule0", to=("rota:dba",), label="monitor:staging"),
+            Rule("rule1", to=("contact:bob",), label="monitor:prod"),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+        fallback=("ops-chat",),
+    )

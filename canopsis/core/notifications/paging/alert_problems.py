@@ -87,7 +87,12 @@ class AlertProblems:
                 for tracked in alerts:
                     # If another rule has paged for this alert since it began, do not page again.
                     tracked.is_owed_page, tracked.news_at = True, tracked.joined_at
-            unannounced += [tracked for tracked in alerts if tracked.is_owed_page and not tracked.is_reported]
+            unannounced += [
+                tracked
+                for tracked in alerts
+                if (tracked.is_owed_page and not tracked.is_reported)
+                or (had_other_alerts and self._was_sent_only_to_fallback(tracked, owners))
+            ]
         return [tracked for tracked in unannounced if tracked.id in shared_ids and self._is_due(tracked)]
 
     def owners_of(self, tracked: TrackedAlert) -> tuple[str, ...]:
@@ -132,6 +137,16 @@ class AlertProblems:
             paged[other.id].update(other.paged)
         names = situation.directory.audience(self._rule.rule.to, owners, situation.now).destinations
         return bool(names) and all(received.issuperset(names) for received in paged.values())
+
+    def _was_sent_only_to_fallback(self, tracked: TrackedAlert, owners: tuple[str, ...]) -> bool:
+        """Whether the fallback got an alert while it was waiting for the next summary to its own recipients."""
+        directory, now = self._situation.directory, self._situation.now
+        fallback = directory.audience(directory.fallback, owners, now).destinations
+        if not tracked.paged or any(name not in fallback for name in tracked.paged):
+            return False
+        names = directory.audience(self._rule.rule.to, owners, now).destinations
+        pages = [recipient.page for recipient in self._notice.recipients if recipient.name in names and recipient.page]
+        return bool(pages) and all(page.at < tracked.joined_at for page in pages)
 
     def _is_due(self, tracked: TrackedAlert) -> bool:
         return tracked.since + self._after <= self._situation.now
