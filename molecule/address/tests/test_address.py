@@ -229,7 +229,11 @@ def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, v
         host = hosts[victim]
         return mishaps.is_up(host) and (site.status(host)[0], site.broker_hosts(host))
 
+    returned_at = time.monotonic()
     site.eventually(read_health, (0, set(ALL)), 120)
+    # Until its replicas have caught up, the next failure would leave a queue with only one of its three.
+    site.eventually(lambda: site.count_lagging_replicas(hosts[victim]), 0, 180)
+    sys.stdout.write(f"{victim} had caught up after {time.monotonic() - returned_at:.0f} s\n")
 
 
 @pytest.fixture

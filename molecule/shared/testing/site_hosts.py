@@ -218,6 +218,18 @@ def broker_hosts(host: Any) -> set[str]:
     return {node.partition("@")[2] for node in brokers(host)}
 
 
+LAGGING_REPLICAS = """
+Applied = fun(Replica) -> maps:get(last_applied, ra:key_metrics(Replica)) end,
+length([Name || Queue <- rabbit_amqqueue:list(), {Name, _} <- [amqqueue:get_pid(Queue)],
+  Newest <- [lists:max([Applied({Name, Node}) || Node <- nodes()])], Applied({Name, node()}) < Newest]).
+"""
+
+
+def count_lagging_replicas(host: Any) -> int:
+    """Return how many quorum queues are further ahead on another broker than on that of ``host``."""
+    return int(as_user(host, f"{PREFIX}/bin/rabbitmqctl eval '{LAGGING_REPLICAS}'"))
+
+
 QUERY = f"""
 import json, os, sys
 from pymongo import MongoClient
