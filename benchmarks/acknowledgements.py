@@ -143,16 +143,18 @@ def measure(site: Site, name: str, count: int) -> Iterator[dict[str, Any]]:
             service = Service(Api(ClientSettings((url,), KEY)), tool)
             for in_canopsis in (True, False):
                 rounds = [service.acknowledge_new_problem(in_canopsis=in_canopsis) for _ in range(count)]
-                seconds, expected_writes = [each.seconds for each in rounds], 1 if in_canopsis else 0
+                seconds, expected_writes = [measurement.seconds for measurement in rounds], 1 if in_canopsis else 0
                 yield {
                     "direction": f"to {name}" if in_canopsis else f"from {name}",
                     "rounds": count,
                     "median, s": statistics.median(seconds),
                     "max, s": max(seconds),
-                    "remote writes": sum(each.writes for each in rounds),
-                    "ack events": sum(each.events for each in rounds),
+                    "remote writes": sum(measurement.writes for measurement in rounds),
+                    "ack events": sum(measurement.events for measurement in rounds),
                     "lost": seconds.count(math.inf),
-                    "exactly once": all(each.writes == expected_writes and each.events == 1 for each in rounds),
+                    "exactly once": all(
+                        measurement.writes == expected_writes and measurement.events == 1 for measurement in rounds
+                    ),
                 }
 
 

@@ -90,10 +90,10 @@ def _lists(db: Store) -> Iterator[dict[str, Any]]:
         "filtered and grouped": (groups.listing, groups.GroupQuery, host | by_host, info | by_info),
     }
     for name, (listing, kind, *asked) in runs.items():
-        queries = [read_object(kind, each, 0.0) for each in asked]
+        queries = [read_object(kind, parameters, 0.0) for parameters in asked]
         # In turns: a busy moment of the machine slows both.
         rounds = [[_milliseconds(listing, db, query) for query in queries] for _ in range(_ROUNDS)]
-        one, other = (statistics.median(each) for each in zip(*rounds, strict=True))
+        one, other = (statistics.median(timings) for timings in zip(*rounds, strict=True))
         yield {"list": name, "component ms": round(one, 1), "info ms": round(other, 1), "ratio": round(other / one, 2)}
 
 

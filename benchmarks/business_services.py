@@ -125,10 +125,12 @@ class RunWithServices(Run):
             raise SystemExit(f"{collection} has fewer than {count} matching documents after {DRAIN_SECONDS:g} s")
 
     def measure(self) -> dict[str, Any]:
-        found = super().measure()
+        figures = super().measure()
         # The events of the business services themselves are stored too, and must not raise the rate.
-        sent, stored = found["sent"] - self._sent_before, self.stored() - self._stored_before
-        return found | {"events/s": found["events/s"] * sent / stored, "own events": stored - sent} | self._start_times
+        sent, stored = figures["sent"] - self._sent_before, self.stored() - self._stored_before
+        return (
+            figures | {"events/s": figures["events/s"] * sent / stored, "own events": stored - sent} | self._start_times
+        )
 
 
 class EditingProbes(TreeProbes):
@@ -163,7 +165,7 @@ def measure(site: Site, kind: type[Run], case: Case) -> dict[str, Any]:
 
 def store_year(db: Store, year: int) -> None:
     """Store a year of history, with two outages a week and office hours, for each business service."""
-    start, stop = (int(datetime(each, 1, 1, tzinfo=UTC).timestamp()) for each in (year, year + 1))
+    start, stop = (int(datetime(boundary_year, 1, 1, tzinfo=UTC).timestamp()) for boundary_year in (year, year + 1))
     version = Version(since=start, sla=Sla(target=99.9, hours=["Mon-Fri 08:00-18:00"]))
     healths = {start: Health(state=OK)}
     for began in range(start + 9 * 3600, stop, 84 * 3600):
@@ -176,8 +178,8 @@ def store_year(db: Store, year: int) -> None:
     for name in (f"s{number}" for number in range(SERVICES)):
         writes = {
             history.VERSIONS: [history.version_write(name, version)],
-            history.INTERVALS: [history.interval_write(name, *each) for each in healths.items()],
-            sums.COLLECTION: [sums.insert(name, each) for each in running_totals],
+            history.INTERVALS: [history.interval_write(name, *transition) for transition in healths.items()],
+            sums.COLLECTION: [sums.insert(name, total) for total in running_totals],
         }
         write.apply(db, writes)
 
@@ -200,7 +202,9 @@ def reads(site: Site, seconds: float) -> None:
         print(table([{"SLA of a month, s": month, "of a year, s": whole_year, "ratio": f"{whole_year / month:.2f}"}]))
         page = repeat(http_load.request("GET", "/status-page/p", {"Accept-Encoding": "gzip"}))
         floods = {name: http_load.flood(port, page, READERS, seconds) for name in ("not cached yet", "cached")}
-        print(table([{f"{READERS} readers of a page": name, **each.row()} for name, each in floods.items()]))
+        print(
+            table([{f"{READERS} readers of a page": name, **measurement.row()} for name, measurement in floods.items()])
+        )
 
 
 def main() -> int:
@@ -212,15 +216,15 @@ def main() -> int:
     parser.add_argument("--folder", type=Path, help="where the servers keep their data")
     arguments = parser.parse_args()
     sites: dict[str, type[Run]] = {"no business services": Run, "2,000 of 500 members": RunWithServices}
-    found: dict[str, list[dict[str, Any]]] = {name: [] for name in sites}
+    rows_by_site: dict[str, list[dict[str, Any]]] = {name: [] for name in sites}
     latency = []
     with own_servers(arguments.folder) as site:
         if arguments.only in (None, "rate"):
             case = Case("normal", 50, arguments.seconds, entities=ENTITIES, connector=CONNECTOR)
             for name in [*sites] * arguments.rounds:
-                found[name].append(row := measure(site, sites[name], case))
+                rows_by_site[name].append(row := measure(site, sites[name], case))
                 print(table([{"site": name, **shown(row), "sender µs": row["sender µs"]}]), flush=True)
-            print(table(ratios(found)), end="\n\n", flush=True)
+            print(table(ratios(rows_by_site)), end="\n\n", flush=True)
         # Under "flips", 1,600 business services fail within two seconds, which would hide the effect of an edit.
         for name, kind, mix in (("latency", RunWithServices, "flips"), ("edit", RunWithEdits, "normal")):
             if arguments.only in (None, name):
@@ -229,7 +233,11 @@ def main() -> int:
                 print(table([{"measurement": name} | row]), end="\n\n", flush=True)
         if arguments.only in (None, "reads"):
             reads(for_web(site), arguments.seconds / 4)
-    return 0 if all(row["lost"] == 0 and row["balanced"] for rows in (*found.values(), latency) for row in rows) else 1
+    return (
+        0
+        if all(row["lost"] == 0 and row["balanced"] for rows in (*rows_by_site.values(), latency) for row in rows)
+        else 1
+    )
 
 
 if __name__ == "__main__":

@@ -185,23 +185,23 @@ class Run:
 
     def _count(self) -> int:
         """Return how many events of this run are stored."""
-        found: set[str] = set()
+        event_ids: set[str] = set()
         for segment in self.db[event_log.COLLECTION].find({"_id": {"$gte": self.begin}}, {"z": 1}):
             for group in segments.groups(segment):
                 # A resolve has the connector of its alarm, but is not ours.
-                found.update(
+                event_ids.update(
                     event.event_id for event in group.events if event.connector == self.name and not event.author
                 )
-        return len(found)
+        return len(event_ids)
 
     def _balanced(self) -> bool:
         """Tell whether every engine answers for what it took, and takes what the one before let through."""
 
         def settled() -> bool:
-            found = self.site.counters(self.db)
-            each = all(t["in"] == t["forwarded"] + t["dropped"] + t["dead"] for t in found.values())
+            counters = self.site.counters(self.db)
+            is_balanced = all(t["in"] == t["forwarded"] + t["dropped"] + t["dead"] for t in counters.values())
             hops = pairwise(_CHAIN)
-            return each and all(found[a]["forwarded"] == found[b]["in"] for a, b in hops)
+            return is_balanced and all(counters[a]["forwarded"] == counters[b]["in"] for a, b in hops)
 
         is_balanced = wait.until(settled, DRAIN_SECONDS)
         if not is_balanced:
@@ -330,8 +330,8 @@ def _checkpoint(site: Site) -> None:
 
 def _disk(db: Store) -> dict[str, float]:
     """Return the bytes on disk of an event in the log, indexes too; what merging freed stays in the files, free."""
-    (found,) = db[event_log.COLLECTION].aggregate([{"$collStats": {"storageStats": {}}}])
-    files = found["storageStats"]
+    (stats,) = db[event_log.COLLECTION].aggregate([{"$collStats": {"storageStats": {}}}])
+    files = stats["storageStats"]
     indexes = [index["block-manager"]["file bytes available for reuse"] for index in files["indexDetails"].values()]
     count = max(event_log.count(db, 0, segments.position(time.time() + 60)), 1)
     free = files["freeStorageSize"] + sum(indexes)

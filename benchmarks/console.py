@@ -98,8 +98,8 @@ def fill(site: ConsoleSite, alarms: int) -> None:
     """Open the alarms."""
     for begin in range(0, alarms, AT_ONCE):
         site.send(*(event(number, 1 + number % 3) for number in range(begin, min(begin + AT_ONCE, alarms))))
-    found = wait.until(lambda: site.db["alarms"].count_documents({"open": True}) >= alarms, 300)
-    assert found, "the alarms do not open"
+    are_open = wait.until(lambda: site.db["alarms"].count_documents({"open": True}) >= alarms, 300)
+    assert are_open, "the alarms do not open"
 
 
 def loading(page: Page, site: ConsoleSite, alarms: int) -> Rows:
@@ -138,8 +138,8 @@ def other_screens(page: Page, site: ConsoleSite) -> Rows:
             times[screen].append(page.evaluate(_UNTIL % f"document.querySelectorAll('{selector}').length", 1))
             page.wait_for_timeout(SETTLE_MS)
     alarm_list = statistics.median(times.pop("alarms"))
-    for screen, found in times.items():
-        median = statistics.median(found)
+    for screen, timings in times.items():
+        median = statistics.median(timings)
         yield f"{screen} ({median:.0f} ms) / alarm list ({alarm_list:.0f} ms)", f"{median / alarm_list:.2f}", "2"
 
 

@@ -37,12 +37,12 @@ def _pids() -> list[int]:
 
 
 def _links(pid: int) -> set[str]:
-    found = set()
+    targets = set()
     with suppress(OSError):
         for link in Path(f"/proc/{pid}/fd").iterdir():
             with suppress(OSError):
-                found.add(str(link.readlink()))
-    return found
+                targets.add(str(link.readlink()))
+    return targets
 
 
 def table(rows: Sequence[Mapping[str, object]]) -> str:

@@ -102,7 +102,7 @@ def fill_alarms(db: Store, opened: int, resolved: int, infos: int = 0) -> None:
 
 def _infos(entity: int, count: int) -> Document:
     host = entity // RESOURCES
-    return {"infos": {f"info{each}": f"value{(host + each) % 10 if each else host}" for each in range(count)}}
+    return {"infos": {f"info{index}": f"value{(host + index) % 10 if index else host}" for index in range(count)}}
 
 
 def _alarm(number: int, opened: int, now: float) -> Document:

@@ -106,7 +106,9 @@ def read_memory(prefix: Path) -> list[dict[str, Any]]:
         name = process.environment.get("SUPERVISOR_PROCESS_NAME")
         if name is None:
             command = " ".join(process.command)
-            name = next((each for each in ("supervisord", "keeper", "watchdog") if each in command), command[-30:])
+            name = next(
+                (program for program in ("supervisord", "keeper", "watchdog") if program in command), command[-30:]
+            )
         elif own[process.parent].command == process.command:
             name += " worker"
         lines = Path(f"/proc/{process.pid}/smaps_rollup").read_text().splitlines()[1:]

@@ -70,7 +70,7 @@ class Load:
             for _ in range(AT_ONCE):
                 part.append((f"kill{number % ENTITIES}", number, round(time.time(), 3)))
                 number += 1
-            self.feed.events(_event(*each) for each in part)
+            self.feed.events(_event(*entry) for entry in part)
             self.sent += part
 
 
@@ -145,7 +145,7 @@ def _kill(times: int, load: Load, db: Store, victims: Victims) -> None:
 
 def _drain(db: Store, count: int) -> None:
     def stored() -> bool:
-        return sum(1 for each in _ids(db) if each.startswith("kill-")) >= count
+        return sum(1 for stored_id in _ids(db) if stored_id.startswith("kill-")) >= count
 
     wait.until(stored, DRAIN_SECONDS)
 
@@ -163,10 +163,10 @@ def faults(db: Store, load: Load, before: set[str]) -> dict[str, int]:
     ``before`` are the ids of the events that were stored before anything was killed.
     """
     wanted = {event_id(number) for _, number, _ in load.sent} | before
-    found = Counter(each for each in _ids(db) if each in wanted)
+    stored_counts = Counter(stored_id for stored_id in _ids(db) if stored_id in wanted)
     counts = {
-        "events lost": len(wanted - found.keys()),
-        "events twice": sum(count - 1 for count in found.values()),
+        "events lost": len(wanted - stored_counts.keys()),
+        "events twice": sum(count - 1 for count in stored_counts.values()),
         "dead letters": db.dead_letters.count_documents({}),
     }
     return counts | _series(db, load)
@@ -188,12 +188,12 @@ def main() -> int:
     """Kill, wait, compare; return 1 when anything is not as it should be."""
     arguments = _arguments()
     with killed(arguments) as (db, load, before):
-        found = faults(db, load, before)
+        fault_counts = faults(db, load, before)
         small = db[event_log.COLLECTION].count_documents({"n": {"$lte": SMALL}})
         print(f"{len(load.sent):,} events confirmed, {len(before):,} stored before, {small:,} small segments left")
-    for what, count in found.items():
+    for what, count in fault_counts.items():
         print(f"{what}: {count}")
-    return 1 if any(found.values()) else 0
+    return 1 if any(fault_counts.values()) else 0
 
 
 def _arguments() -> argparse.Namespace:

@@ -108,8 +108,8 @@ class Crowd(threading.Thread):
             self._leave(client)
             return
         *messages, client.data = client.data.split(b"\n\n") if client.head else [client.data]
-        for each in messages:
-            self._take(client, message(each))
+        for raw_message in messages:
+            self._take(client, message(raw_message))
 
     def _is_welcome(self, client: Client) -> bool:
         """Read the head of the answer, if it is there; tell whether it is no refusal."""
@@ -143,7 +143,7 @@ def message(text: bytes) -> Message:
     """Return a message; most clients get the same."""
     fields = dict(line.split(": ", 1) for line in text.decode().split("\n"))
     shown: Sequence[Mapping[str, str]] = json.loads(fields["data"]).get("changed", ())
-    names = [each["component"] for each in shown]
+    names = [alarm["component"] for alarm in shown]
     numbers = [int(name.removeprefix(COMPONENT)) for name in names if name.startswith(COMPONENT)]
     return Message(fields["id"], fields["event"], tuple(numbers))
 

@@ -44,7 +44,7 @@ def facts(number: int) -> Document:
     """Return 20 infos, from two values for all entities to one for each, and a team."""
     own = number // load.RESOURCES
     infos = {"region": "north" if number < COVERED else "south", "site": f"site{own % 500}", "rack": f"rack{own // 5}"}
-    infos |= {"serial": f"SN{number:08}"} | {f"field{each}": f"value {own % (3 + 7 * each)}" for each in range(16)}
+    infos |= {"serial": f"SN{number:08}"} | {f"field{index}": f"value {own % (3 + 7 * index)}" for index in range(16)}
     return {"infos": infos, "team": f"team{own % 500}"}
 
 
@@ -81,11 +81,11 @@ def rules_by_kind() -> dict[str, list[Document]]:
     patterns += [{"output": {"$regex": f"error {number} of disk"}} for number in range(100)]
     hook = {"on": ["ack"], "notifier": "webhook", "settings": {"url": "http://127.0.0.1:9/"}}
     return {
-        "event-filter": [{"id": f"r{at}", "type": "drop", "pattern": each} for at, each in enumerate(patterns)],
-        "notification-rule": [each | hook for each in by_team],
-        "silence-rule": [each | {"after": "15m"} for each in by_team],
-        "flapping-rule": [each | {"changes": 20} for each in by_team],
-        "delay-rule": [each | {"resolve_delay": "5m"} for each in by_team],
+        "event-filter": [{"id": f"r{at}", "type": "drop", "pattern": pattern} for at, pattern in enumerate(patterns)],
+        "notification-rule": [rule | hook for rule in by_team],
+        "silence-rule": [rule | {"after": "15m"} for rule in by_team],
+        "flapping-rule": [rule | {"changes": 20} for rule in by_team],
+        "delay-rule": [rule | {"resolve_delay": "5m"} for rule in by_team],
     }
 
 
@@ -117,11 +117,11 @@ def effect(site: Site, open_alarms: int) -> dict[str, Any]:
         Run(running, db, Case("normal", 50, 0.0, entities=ENTITIES, connector=CONNECTOR)).warm(open_alarms)
         began = time.monotonic()
         save(db, [{"id": "large", "type": "pause", "pattern": {"infos.region": "north"}}], WINDOW)
-        found: dict[str, Any] = {"open alarms in the window": open_alarms}
+        figures: dict[str, Any] = {"open alarms in the window": open_alarms}
         for name, count in (("first marked, s", 1), ("all marked, s", open_alarms)):
             is_done = wait.until(lambda count=count: _marked(db) >= count, 120.0)
-            found[name] = time.monotonic() - began if is_done else float("inf")
-        return found
+            figures[name] = time.monotonic() - began if is_done else float("inf")
+        return figures
 
 
 def _marked(db: Store) -> int:
@@ -138,15 +138,15 @@ def main() -> int:
     parser.add_argument("--folder", type=Path, help="where the servers keep their data")
     arguments = parser.parse_args()
     case = Case("normal", arguments.size, arguments.seconds, entities=ENTITIES, connector=CONNECTOR)
-    found: dict[str, list[dict[str, Any]]] = {name: [] for name in SITES}
+    rows_by_site: dict[str, list[dict[str, Any]]] = {name: [] for name in SITES}
     with own_servers(arguments.folder) as site:
         for name in [*SITES] * arguments.rounds:
-            found[name].append(rate(site, name, case))
-            print(table([{"site": name, **shown(found[name][-1])}]), flush=True)
+            rows_by_site[name].append(rate(site, name, case))
+            print(table([{"site": name, **shown(rows_by_site[name][-1])}]), flush=True)
         if arguments.rounds:
-            print(table(ratios(found)), end="\n\n", flush=True)
+            print(table(ratios(rows_by_site)), end="\n\n", flush=True)
         print(table([effect(site, count) for count in arguments.alarms]))
-    return 0 if all(row["lost"] == 0 and row["balanced"] for rows in found.values() for row in rows) else 1
+    return 0 if all(row["lost"] == 0 and row["balanced"] for rows in rows_by_site.values() for row in rows) else 1
 
 
 if __name__ == "__main__":

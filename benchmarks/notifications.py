@@ -67,17 +67,19 @@ def storm(site: Site) -> dict[str, Any]:
         wait.until(lambda: hook.bodies, PATIENCE)
         began = time.monotonic()
         send(2, dead)
-        found = {"one line, s": _seconds(lambda: _lines(db) == {SWITCHES[0]: len(dead) - 1, SERVICES[-1][0]: 0}, began)}
-        found["message, s"] = _seconds(lambda: hook.bodies[1:], began)
+        figures = {
+            "one line, s": _seconds(lambda: _lines(db) == {SWITCHES[0]: len(dead) - 1, SERVICES[-1][0]: 0}, began)
+        }
+        figures["message, s"] = _seconds(lambda: hook.bodies[1:], began)
         send(0, dead[::-1])
         wait.until(lambda: db[alarms.COLLECTION].count_documents({"open": True}) == 1 and hook.bodies[2:], PATIENCE)
         wait.until(lambda: hook.bodies[3:], 10.0)
-        return found | {"messages": [body["subject"] for body in hook.bodies[1:]]}
+        return figures | {"messages": [body["subject"] for body in hook.bodies[1:]]}
 
 
 def _lines(db: Store) -> dict[str, int]:
-    found = db[alarms.COLLECTION].find({"open": True, "cause": None}, ["component", "followers"], limit=3)
-    return {each["component"]: (each["followers"] or {}).get("alarms", 0) for each in found}
+    causes = db[alarms.COLLECTION].find({"open": True, "cause": None}, ["component", "followers"], limit=3)
+    return {alarm["component"]: (alarm["followers"] or {}).get("alarms", 0) for alarm in causes}
 
 
 def _seconds(condition: Callable[[], object], began: float) -> float:
@@ -88,8 +90,8 @@ def with_new_alarms(generator: random.Random, count: int) -> Iterator[tuple[int,
     """The usual mix, and 10,000 new alarms a minute on entities of their own."""
     began, fresh, opened = time.monotonic(), list(range(load.ENTITIES, count)), 0
     generator.shuffle(fresh)
-    for each in load.normal(generator):
-        yield each
+    for event in load.normal(generator):
+        yield event
         if opened < min(len(fresh), (time.monotonic() - began) * ALARMS_A_SECOND):
             opened += 1
             yield fresh[opened - 1], 1
@@ -120,9 +122,9 @@ def rate(site: Site, receivers: int, seconds: float) -> dict[str, Any]:
             running.await_ready(db)
             run = Run(running, db, case)
             run.mix.order = with_new_alarms
-            found = run.measure()
+            figures = run.measure()
             told = db[notifications.COLLECTION].count_documents({"alarm_id": {"$gt": ""}})
-            return found | {"alarms told": told, "requests": len(hook.bodies)}
+            return figures | {"alarms told": told, "requests": len(hook.bodies)}
 
 
 def main() -> int:
@@ -133,19 +135,24 @@ def main() -> int:
     parser.add_argument("--storms", type=int, default=1, help="how often the storm is replayed (default 1)")
     parser.add_argument("--folder", type=Path, help="where the servers keep their data")
     arguments = parser.parse_args()
-    found: dict[str, list[dict[str, Any]]] = {name: [] for name in RUNS}
+    rows_by_run: dict[str, list[dict[str, Any]]] = {name: [] for name in RUNS}
     with own_servers(arguments.folder) as site:
         storms = [storm(site) for _ in range(arguments.storms)]
-        for each in storms:
-            print(table([each | {"messages": len(each["messages"])}]), *each["messages"], sep="\n", flush=True)
+        for storm_row in storms:
+            print(
+                table([storm_row | {"messages": len(storm_row["messages"])}]),
+                *storm_row["messages"],
+                sep="\n",
+                flush=True,
+            )
         for name in [*RUNS] * arguments.rounds:
-            found[name].append(row := rate(site, RUNS[name], arguments.seconds))
-            more = {each: row[each] for each in ("sender µs", "alarms told", "requests")}
+            rows_by_run[name].append(row := rate(site, RUNS[name], arguments.seconds))
+            more = {column: row[column] for column in ("sender µs", "alarms told", "requests")}
             print(table([{"rules": name, **shown(row), **more}]), flush=True)
     if arguments.rounds:
-        print(table(ratios(found)))
-    is_whole = all(row["lost"] == 0 and row["balanced"] for rows in found.values() for row in rows)
-    return 0 if is_whole and all(len(each["messages"]) == 2 for each in storms) else 1
+        print(table(ratios(rows_by_run)))
+    is_whole = all(row["lost"] == 0 and row["balanced"] for rows in rows_by_run.values() for row in rows)
+    return 0 if is_whole and all(len(storm_row["messages"]) == 2 for storm_row in storms) else 1
 
 
 if __name__ == "__main__":

@@ -148,8 +148,8 @@ def of_alerta(site: Site, db: Store, arguments: argparse.Namespace) -> Iterator[
     with alerta.running(site.store.hosts[0][1]) as port:
         alerta.fill(db.client["alerta"], arguments.open)
         for connections in (1, 16):
-            found = flood(port, _alerts(arguments.open), connections, arguments.seconds)
-            yield {"Alerta": f"single, {connections} connections", **found.row()}
+            measurement = flood(port, _alerts(arguments.open), connections, arguments.seconds)
+            yield {"Alerta": f"single, {connections} connections", **measurement.row()}
 
 
 def _alerts(opened: int) -> Iterator[bytes]:
@@ -238,12 +238,12 @@ def during_storm(run: Run) -> Iterator[dict[str, Any]]:
         began = time.monotonic()
         while not futures.wait([storm], 3.0).done:
             probes.append((time.monotonic() - began, pool.submit(probe, len(probes))))
-        for posted, found in probes:
+        for posted, future in probes:
             yield {
                 "storm of": STORM,
                 "lasted s": storm.result()["open after s"],
                 "posted at s": posted,
-                **found.result(),
+                **future.result(),
             }
 
 

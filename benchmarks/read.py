@@ -62,8 +62,8 @@ def _path(name: str, **query: object) -> str:
 
 
 def _get(port: int, path: str) -> dict[str, Any]:
-    found: dict[str, Any] = json.loads(ask(port, request("GET", path, headers_of("reader"))))
-    return found
+    body: dict[str, Any] = json.loads(ask(port, request("GET", path, headers_of("reader"))))
+    return body
 
 
 def _after(port: int, count: int) -> str:
@@ -96,8 +96,8 @@ def of_alerta(site: Site, arguments: argparse.Namespace) -> Iterator[dict[str, A
         with alerta.running(site.store.hosts[0][1]) as port:
             alerta.fill(db.client["alerta"], arguments.open)
             for what, query in ALERTA.items():
-                found = measured(port, f"/alerts?{urlencode(query)}", {}, max(arguments.seconds, 10.0))
-                yield {"Alerta": what, **found.row()}
+                measurement = measured(port, f"/alerts?{urlencode(query)}", {}, max(arguments.seconds, 10.0))
+                yield {"Alerta": what, **measurement.row()}
 
 
 def prepare(db: Store, arguments: argparse.Namespace) -> None:

@@ -125,11 +125,11 @@ def start_real_site(site: Site, zones: int, seconds: float = 0) -> Iterator[tupl
 
 
 def measure_rate(run: SiteRun) -> Row:
-    found = run.measure()
+    figures = run.measure()
     # The site's own events, such as the states of business services, are stored too and must not raise the rate.
-    share = min(1.0, found["sent"] / run.stored())
-    is_right = found["lost"] == 0 and found["balanced"]
-    row = {"events/s": found["events/s"] * share, "lost": found["lost"], "right": is_right}
+    share = min(1.0, figures["sent"] / run.stored())
+    is_right = figures["lost"] == 0 and figures["balanced"]
+    row = {"events/s": figures["events/s"] * share, "lost": figures["lost"], "right": is_right}
     return row | run.meter.per_event(run.loaded_events * share)
 
 
@@ -272,19 +272,19 @@ def main() -> int:
     if arguments.scale < MIN_SCALE:
         parser.error(f"--scale: {arguments.scale:g} is too small. Use at least {MIN_SCALE:g}.")
 
-    found: dict[str, list[Row]] = {}
+    rows_by_part: dict[str, list[Row]] = {}
     with own_servers(arguments.folder) as site:
         for part in arguments.only * arguments.rounds:
             row = PARTS[part](site, round(data.ZONES * arguments.scale), arguments.seconds)
-            found.setdefault(part, []).append(row)
+            rows_by_part.setdefault(part, []).append(row)
             print(table([{"part": part, **row}]), end="\n\n", flush=True)
-    medians = {part: summarise(part, rows) for part, rows in found.items()}
+    medians = {part: summarise(part, rows) for part, rows in rows_by_part.items()}
     if arguments.rounds > 1:
         print(*(table([row]) for row in medians.values()), sep="\n\n", end="\n\n")
     if {"empty", "steady"} <= medians.keys():
         ratios = {name: medians["steady"][name] / medians["empty"][name] for name in ("events/s", "all")}
         print(f"steady ÷ empty: rate {ratios['events/s']:.2f}, CPU per event {ratios['all']:.2f}")
-    return 0 if all(row["right"] for rows in found.values() for row in rows) else 1
+    return 0 if all(row["right"] for rows in rows_by_part.values() for row in rows) else 1
 
 
 if __name__ == "__main__":

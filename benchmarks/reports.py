@@ -109,19 +109,23 @@ def reads(site: Site, count: int) -> bool:
         print(f"{count:,} alarms were summed in {time.monotonic() - began:.0f} s")
         # A report also reads the period before it.
         of_year = db[sums.COLLECTION].find({"period": {"$regex": f"^{YEAR}"}})
-        copies = [each | {x: f"{YEAR - 1}{each[x][4:]}" for x in ("_id", "period")} for each in of_year]
+        copies = [document | {x: f"{YEAR - 1}{document[x][4:]}" for x in ("_id", "period")} for document in of_year]
         db[sums.COLLECTION].insert_many(copies)
 
         http = urllib3.PoolManager(headers=headers_of("reader"))
         took: dict[str, list[float]] = {name: [] for name in PERIODS}
-        found = {}
+        alarm_counts = {}
         for name, period in [*PERIODS.items()] * 21:
             began = time.monotonic()
             response = http.request("GET", f"http://127.0.0.1:{port}/api/v1/report?period={period}")
             took[name].append(time.monotonic() - began)
-            found[name] = response.json()["data"][0]["current"]["alarms"]
-    print(table([{"period": x, "alarms": found[x], "median ms": 1000 * statistics.median(took[x])} for x in PERIODS]))
-    return bool(found["year"] == count)
+            alarm_counts[name] = response.json()["data"][0]["current"]["alarms"]
+    print(
+        table(
+            [{"period": x, "alarms": alarm_counts[x], "median ms": 1000 * statistics.median(took[x])} for x in PERIODS]
+        )
+    )
+    return bool(alarm_counts["year"] == count)
 
 
 def main() -> int:

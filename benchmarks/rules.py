@@ -95,15 +95,15 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=3, help="how often each is measured (default 3)")
     parser.add_argument("--folder", type=Path, help="where the servers keep their data")
     arguments = parser.parse_args()
-    found: dict[str, list[dict[str, Any]]] = {name: [] for name in RUNS}
+    rows_by_run: dict[str, list[dict[str, Any]]] = {name: [] for name in RUNS}
     with own_servers(arguments.folder) as site:
         for _ in range(arguments.rounds):
             for name, make in RUNS.items():
-                found[name].append(measure(site, make, arguments.seconds))
-                print(table([{"rules": name, **shown(found[name][-1])}]), flush=True)
+                rows_by_run[name].append(measure(site, make, arguments.seconds))
+                print(table([{"rules": name, **shown(rows_by_run[name][-1])}]), flush=True)
     print()
-    print(table(ratios(found)))
-    return 0 if all(row["lost"] == 0 and row["balanced"] for rows in found.values() for row in rows) else 1
+    print(table(ratios(rows_by_run)))
+    return 0 if all(row["lost"] == 0 and row["balanced"] for rows in rows_by_run.values() for row in rows) else 1
 
 
 def shown(row: dict[str, Any]) -> dict[str, Any]:

@@ -59,7 +59,7 @@ class Site:
         if self.api is None:
             return list(alarms.open_alarms(db, entity_ids))
         listed = (self.api.data("GET", "/api/v1/alarms", query={"entity_id": entity}) for entity in entity_ids)
-        return [found[0]["entity_id"] for found in listed if found]
+        return [entity_alarms[0]["entity_id"] for entity_alarms in listed if entity_alarms]
 
     def cpu(self, db: Store) -> dict[str, float]:
         """Return CPU seconds used so far: by the broker, the database, and each engine process."""
@@ -67,16 +67,16 @@ class Site:
             "rabbitmq": cpu_seconds(listeners(self.amqp.hosts[0][1])),
             "mongodb": cpu_seconds(listeners(self.store.hosts[0][1])),
         }
-        for found in leases.instances(db, 30.0):
-            name = found["process"] if found["n"] == 1 else f"{found['process']}-{found['n']}"
-            used[name] = cpu_seconds([found["pid"]])
+        for instance in leases.instances(db, 30.0):
+            name = instance["process"] if instance["n"] == 1 else f"{instance['process']}-{instance['n']}"
+            used[name] = cpu_seconds([instance["pid"]])
         return used
 
     def counters(self, db: Store) -> dict[str, dict[str, float]]:
         """Return the sums of all living instances, by engine."""
         sums: dict[str, dict[str, float]] = {}
-        for found in leases.instances(db, 30.0):
-            for engine, tally in found["counters"].items():
+        for instance in leases.instances(db, 30.0):
+            for engine, tally in instance["counters"].items():
                 own = sums.setdefault(engine, dict.fromkeys(tally, 0.0))
                 for name, value in tally.items():
                     own[name] += value
@@ -87,10 +87,10 @@ class Site:
 
         def ready() -> bool:
             living = leases.instances(db, 30.0)
-            states = {found["process"]: found["state"] for found in living}
-            held = {number for found in living for number in found["partitions"]}
+            states = {instance["process"]: instance["state"] for instance in living}
+            held = {number for instance in living for number in instance["partitions"]}
             running = all(states.get(process) == "running" for process in self.chain.processes())
-            holders = sum(1 for found in living if found["partitions"])
+            holders = sum(1 for instance in living if instance["partitions"])
             return running and len(held) == self.chain.partitions and holders >= self.workers
 
         if not wait.until(ready, READY_SECONDS):

@@ -32,7 +32,9 @@ Pairs = set[tuple[int, int]]
 def read(archive: Path) -> tuple[list[Row], Pairs, int]:
     """Return the alarms, the true pairs of cause and effect, and the number of types."""
     with tarfile.open(archive) as opened:
-        files = {PurePosixPath(each.name).name: file.read() for each in opened if (file := opened.extractfile(each))}
+        files = {
+            PurePosixPath(member.name).name: file.read() for member in opened if (file := opened.extractfile(member))
+        }
     lines = list(csv.reader(io.StringIO(files["Alarm.csv"].decode())))[1:]
     rows = [(int(kind), int(device), int(start), int(end)) for kind, device, start, end in lines]
     count = max(row[0] for row in rows) + 1
@@ -53,9 +55,9 @@ def as_alarm(number: int, row: Row) -> PastAlarm:
 def suggested(rows: list[Row]) -> tuple[Pairs, int]:
     """Return the pairs of types that are suggested for the same host, and the number of suggestions across hosts."""
     alarms = [as_alarm(number, row) for number, row in enumerate(rows)]
-    found = propose(alarms, parents={}, timezone="UTC", now=max(row[3] for row in rows))
-    evidence = [each.evidence for each in found if each.kind == "grouping"]
-    pairs = {(int(each.subject), int(each.followers[0])) for each in evidence if each.same_host}
+    suggestions = propose(alarms, parents={}, timezone="UTC", now=max(row[3] for row in rows))
+    evidence = [suggestion.evidence for suggestion in suggestions if suggestion.kind == "grouping"]
+    pairs = {(int(finding.subject), int(finding.followers[0])) for finding in evidence if finding.same_host}
     return pairs, len(evidence) - len(pairs)
 
 
@@ -85,7 +87,7 @@ def main() -> int:
     for archive in parser.parse_args().archives:
         rows, true, count = read(archive)
         began = time.monotonic()
-        found, across_hosts = suggested(rows)
+        suggested_pairs, across_hosts = suggested(rows)
         seconds = time.monotonic() - began
         by_chance = [suggested(shifted(rows, count, seed)) for seed in range(SHUFFLES)]
         worst, worst_across_hosts = max(by_chance, key=lambda each: len(each[0]) + each[1])
@@ -93,7 +95,7 @@ def main() -> int:
         print(f"{archive.name}: {len(rows):,} alarms in {seconds:.1f} s; {across_hosts} across hosts are not scored")
         print(f"after the worst shift: {worst_across_hosts} across hosts")
         results = {
-            "suggestions": found,
+            "suggestions": suggested_pairs,
             "every pair": every_pair,
             f"shifted, worst of {SHUFFLES}": worst,
         }

@@ -38,9 +38,9 @@ def browser():
     program = shutil.which(CHROMIUM)
     assert program, f"there is no {CHROMIUM}: apt-get install {CHROMIUM}"
     with sync_playwright() as playwright:
-        found = playwright.chromium.launch(executable_path=program, args=OPTIONS)
-        yield found
-        found.close()
+        chromium = playwright.chromium.launch(executable_path=program, args=OPTIONS)
+        yield chromium
+        chromium.close()
 
 
 @pytest.fixture(scope="package")

@@ -135,9 +135,9 @@ def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, 
 
 
 def _is_ready(web: Web, engines: tuple[str, ...]) -> bool:
-    [found] = web.get("/api/v1/status").json["data"]
-    return {engine["process"] for engine in found["engines"] if engine["alive"]} == {*engines} and len(
-        found["partitions"]
+    [status] = web.get("/api/v1/status").json["data"]
+    return {engine["process"] for engine in status["engines"] if engine["alive"]} == {*engines} and len(
+        status["partitions"]
     ) == 2
 
 

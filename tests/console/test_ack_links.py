@@ -30,8 +30,8 @@ def site(tmp_path_factory, server_pool):
 @pytest.fixture(scope="module")
 def inbox(site):
     """The mail of a rule that pages DB_TEAM about the host db01, and of one that pages a list about web01."""
-    found = Inbox()
-    smtp = Controller(found, hostname=HOST, port=free_port())
+    mailbox = Inbox()
+    smtp = Controller(mailbox, hostname=HOST, port=free_port())
     smtp.start()
     items = [
         {"kind": "mail-server", "id": "default", "host": HOST, "port": smtp.port, "security": "none"}
@@ -42,7 +42,7 @@ def inbox(site):
         {"kind": "notification-rule", "id": "web", "pattern": {"component": "web01"}, "to": ["list@example.org"]},
     ]
     assert site.web.post("/api/v1/config/apply", {"items": items}, "admin").status == 200
-    yield found
+    yield mailbox
     smtp.stop()
 
 

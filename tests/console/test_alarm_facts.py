@@ -24,14 +24,14 @@ STORED = "stored"
 @pytest.fixture
 def name(site):
     """A unique tag for the test's alarms, also used as its window id. Both are cleaned up afterwards."""
-    found = f"f{uuid.uuid4().hex[:8]}"
-    window = {"id": found, "hosts": [f"{found}-3"], "reason": "Firmware update", "stop": END.isoformat()}
+    unique_name = f"f{uuid.uuid4().hex[:8]}"
+    window = {"id": unique_name, "hosts": [f"{unique_name}-3"], "reason": "Firmware update", "stop": END.isoformat()}
     assert site.web.post(WINDOWS, window).status == 201
-    yield found
-    site.web.call("DELETE", f"{WINDOWS}/{found}")
-    site.db.alarms.delete_many({"tags": found, "connector_name": STORED})
-    site.send(*(check(f"{found}-{number}", 0) for number in range(4)))
-    eventually(lambda: site.alarms(f"&search={found}&state=1,2,3") == 0)
+    yield unique_name
+    site.web.call("DELETE", f"{WINDOWS}/{unique_name}")
+    site.db.alarms.delete_many({"tags": unique_name, "connector_name": STORED})
+    site.send(*(check(f"{unique_name}-{number}", 0) for number in range(4)))
+    eventually(lambda: site.alarms(f"&search={unique_name}&state=1,2,3") == 0)
 
 
 def sent(name: str, number: int, state: int = 2, **facts: Any) -> dict[str, Any]:

@@ -26,9 +26,9 @@ def group(site):
     """A unique prefix for the test's host names. Their alarms are cleaned up afterwards."""
     name = f"g{uuid.uuid4().hex[:8]}"
     yield name
-    found = site.web.get(f"/api/v1/alarms?limit=1000&search={name}").json["data"]
-    if found:
-        site.send(*(check(each["component"], 0, each["resource"]) for each in found))
+    alarms = site.web.get(f"/api/v1/alarms?limit=1000&search={name}").json["data"]
+    if alarms:
+        site.send(*(check(alarm["component"], 0, alarm["resource"]) for alarm in alarms))
     eventually(lambda: site.alarms(f"&search={name}&state=1,2,3") == 0)
 
 
@@ -114,7 +114,7 @@ def test_alarms_with_the_same_timestamp_keep_the_order_of_the_api(admin, site, g
     admin.open(f"search={group}")
     expect(admin.page.locator(".row")).to_have_count(9)
     listed = site.web.get(f"/api/v1/alarms?search={group}").json["data"]
-    expect(admin.page.locator(".row")).to_contain_text([each["component"] for each in listed])
+    expect(admin.page.locator(".row")).to_contain_text([alarm["component"] for alarm in listed])
 
 
 def test_no_button_moves_when_another_operator_acts(admin, site, group):
@@ -246,7 +246,7 @@ def test_search_filters_round_trip_through_the_search_text(admin):
         {"search": "https://example.org 10:30 nothing:here"},
         {"component": "par-*", "not": 'state:warning\tslow\tcomponent:"a b"'},
     ]
-    found = admin.page.evaluate(
+    parsed_filters = admin.page.evaluate(
         """async filters => {
           const files = new URL(document.documentElement.dataset.files, document.baseURI);
           const { read, write } = await import(`${files}/ui/query.js`);
@@ -256,7 +256,7 @@ def test_search_filters_round_trip_through_the_search_text(admin):
         }""",
         filters,
     )
-    assert found == filters
+    assert parsed_filters == filters
 
 
 def test_the_console_and_the_api_parse_search_text_into_the_same_filters(admin):
@@ -274,7 +274,7 @@ def test_the_console_and_the_api_parse_search_text_into_the_same_filters(admin):
         '-state:warning "not this" -',
         *(f"{name}:1" for name in parameters_of(AlarmQuery)),
     ]
-    found = admin.page.evaluate(
+    parsed_filters = admin.page.evaluate(
         """async texts => {
           const files = new URL(document.documentElement.dataset.files, document.baseURI);
           const { read } = await import(`${files}/ui/query.js`);
@@ -283,7 +283,7 @@ def test_the_console_and_the_api_parse_search_text_into_the_same_filters(admin):
         }""",
         texts,
     )
-    assert found == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
+    assert parsed_filters == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
 
 
 def test_counts_include_pending_alarms_and_exclude_those_that_left_the_list(admin, site, group):

@@ -14,12 +14,12 @@ from tests.support.servers import eventually
 @pytest.fixture
 def name(site):
     """The tag of two alarms, which end with the test."""
-    found = f"a{uuid.uuid4().hex[:8]}"
-    site.send(*(check(f"{found}-{number}", 2, tags=[found]) for number in range(2)))
-    eventually(lambda: site.alarms(f"&tag={found}") == 2)
-    yield found
-    site.send(*(check(f"{found}-{number}", 0) for number in range(2)))
-    eventually(lambda: site.alarms(f"&search={found}&state=1,2,3") == 0)
+    unique_name = f"a{uuid.uuid4().hex[:8]}"
+    site.send(*(check(f"{unique_name}-{number}", 2, tags=[unique_name]) for number in range(2)))
+    eventually(lambda: site.alarms(f"&tag={unique_name}") == 2)
+    yield unique_name
+    site.send(*(check(f"{unique_name}-{number}", 0) for number in range(2)))
+    eventually(lambda: site.alarms(f"&search={unique_name}&state=1,2,3") == 0)
 
 
 def test_an_operator_assigns_an_alarm_to_themselves_finds_it_and_unassigns_it(admin, name):
@@ -48,14 +48,16 @@ def test_an_operator_assigns_an_alarm_to_themselves_finds_it_and_unassigns_it(ad
 @pytest.fixture
 def desk(site, name):
     """A ticket system. The site has no sender: the test answers in its place."""
-    found, settings = f"{name}_desk", {"url": "https://glpi.example.org", "user_token": "S3CRET"}
+    receiver_id, settings = f"{name}_desk", {"url": "https://glpi.example.org", "user_token": "S3CRET"}
     assert (
-        site.web.post("/api/v1/receivers", {"id": found, "notifier": "glpi", "settings": settings}, "admin").status
+        site.web.post(
+            "/api/v1/receivers", {"id": receiver_id, "notifier": "glpi", "settings": settings}, "admin"
+        ).status
         == 201
     )
-    yield found
-    site.web.call("DELETE", f"/api/v1/receivers/{found}")
-    site.db[notifications.COLLECTION].delete_many({"receiver": found})
+    yield receiver_id
+    site.web.call("DELETE", f"/api/v1/receivers/{receiver_id}")
+    site.db[notifications.COLLECTION].delete_many({"receiver": receiver_id})
     site.db[change_feed.COLLECTION].delete_many({"topic": change_feed.NOTICES})
 
 
@@ -84,7 +86,7 @@ def test_creating_a_ticket_shows_its_link_or_the_reason_it_failed(admin, site, n
     page = "https://glpi.example.org/front/ticket.form.php?id=17"
     tickets = [(desk, "17", page), ("other", "X-1", "javascript:alert(1)")]
     named = (dict(zip(("ticket_system", "ticket", "ticket_url"), ticket, strict=True)) for ticket in tickets)
-    site.send(*(check(f"{name}-1", 2, event_type="assocticket", output="", **each) for each in named))
+    site.send(*(check(f"{name}-1", 2, event_type="assocticket", output="", **ticket_fields) for ticket_fields in named))
     for place in (admin.row(f"{name}-1"), admin.page.locator(".drawer header")):
         expect(place.locator(".tag")).to_have_text(["# 17", "# X-1"])
         expect(place.get_by_role("link")).to_have_attribute("href", page)

@@ -215,7 +215,7 @@ def generate_closed_month(site, count):
     """Store random histories for business services that existed only in CLOSED_MONTH."""
     chance = random.Random(49)
     start = int(datetime.fromisoformat(f"{CLOSED_MONTH}-01T00:00Z").timestamp())
-    healths = [*(Health(state=each) for each in (0, 0, 2, 3)), Health(state=0, maintenance=True, excused=True)]
+    healths = [*(Health(state=state) for state in (0, 0, 2, 3)), Health(state=0, maintenance=True, excused=True)]
     for name in (f"past{number}" for number in range(count)):
         sla = Sla(target=chance.choice([50, 99.9]), hours=chance.choice([[], ["Mon-Fri 08:00-18:00"]]))
         versions = [Version(since=start + days * 86_400, name=name, sla=sla, deleted=days > 0) for days in (0, 27)]
@@ -241,11 +241,11 @@ def test_sla_figures_in_the_console_the_export_and_the_cli_match_the_api(visitor
         press(visitor, "Export as CSV")
     rows = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
     lines = canopsis("sla", "list", "--period", CLOSED_MONTH)[1].splitlines()[1:]
-    for each, row, line in zip(figures, rows, lines, strict=True):
-        assert float(row["Availability (%)"]) == float(line.split()[1]) == each["availability"]
-        assert (row["Result"] == "Met") == (line.split()[5] == "met") == each["met"]
-        assert int(row["Budget left (s)"]) == each["budget_left"]
-        assert [int(row[f"{label} (s)"]) for label in CATEGORIES.values()] == [each["seconds"][x] for x in CATEGORIES]
+    for sla, row, line in zip(figures, rows, lines, strict=True):
+        assert float(row["Availability (%)"]) == float(line.split()[1]) == sla["availability"]
+        assert (row["Result"] == "Met") == (line.split()[5] == "met") == sla["met"]
+        assert int(row["Budget left (s)"]) == sla["budget_left"]
+        assert [int(row[f"{label} (s)"]) for label in CATEGORIES.values()] == [sla["seconds"][x] for x in CATEGORIES]
 
 
 def test_proposed_corrections_are_accepted_or_dismissed_in_the_console_and_by_command(visitor, site, canopsis):

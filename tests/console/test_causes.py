@@ -29,8 +29,8 @@ def host(name: str, state: int, **facts: Any) -> dict[str, Any]:
 def followers(name: str, state: int = 2) -> list[dict[str, Any]]:
     """Return the events of four hosts behind a switch, with two services each."""
     hosts = [f"{name}-h{number}" for number in range(4)]
-    services = [check(each, state, service) for each in hosts for service in ("disk", "queue")]
-    return [*(host(each, state, parents=[f"{name}-sw"]) for each in hosts), *services]
+    services = [check(host_name, state, service) for host_name in hosts for service in ("disk", "queue")]
+    return [*(host(host_name, state, parents=[f"{name}-sw"]) for host_name in hosts), *services]
 
 
 def alarms_of(site: ConsoleSite, query: str) -> list[dict[str, Any]]:
@@ -50,11 +50,11 @@ def await_lines(site: ConsoleSite, name: str, *sizes: int):
 @pytest.fixture
 def name(site):
     """A unique prefix for the test's host names. Their alarms are cleaned up afterwards."""
-    found = f"c{uuid.uuid4().hex[:8]}"
-    yield found
-    if left := alarms_of(site, f"search={found}"):
-        site.send(*(check(each["component"], 0, each["resource"] or "") for each in left))
-    eventually(lambda: site.alarms(f"&search={found}") == 0)
+    unique_name = f"c{uuid.uuid4().hex[:8]}"
+    yield unique_name
+    if left := alarms_of(site, f"search={unique_name}"):
+        site.send(*(check(alarm["component"], 0, alarm["resource"] or "") for alarm in left))
+    eventually(lambda: site.alarms(f"&search={unique_name}") == 0)
 
 
 @pytest.fixture
@@ -174,7 +174,7 @@ def test_an_alarm_storm_triggers_one_desktop_notification(browser, site, session
 
 def test_an_operator_groups_alarms_names_another_cause_and_takes_one_out(admin, site, name):
     page, rows = admin.page, admin.page.locator(".row")
-    site.send(*(check(f"{name}_{each}", 2) for each in "abc"))
+    site.send(*(check(f"{name}_{suffix}", 2) for suffix in "abc"))
     eventually(lambda: site.alarms(f"&search={name}") == 3)
     admin.open(f"search={name}&sort=component")
     admin.await_live()
@@ -224,12 +224,12 @@ def test_the_grouping_rule_form_shows_the_fields_of_the_chosen_method(admin, sit
 
 def network(state: int, switches: int, hosts: int) -> list[dict[str, Any]]:
     """Return the events of some switches, then of their hosts with eight services each. The first has 60 hosts."""
-    found = [host(f"sw-par-{number + 1:02}", state) for number in range(switches)]
+    events = [host(f"sw-par-{number + 1:02}", state) for number in range(switches)]
     for number in range(hosts):
         switch = 1 if number < 60 else 2 + number % 5
-        found.append(host(f"host{number}", state, parents=[f"sw-par-{switch:02}"]))
-        found += [check(f"host{number}", state, f"service{each}") for each in range(8)]
-    return found
+        events.append(host(f"host{number}", state, parents=[f"sw-par-{switch:02}"]))
+        events += [check(f"host{number}", state, f"service{index}") for index in range(8)]
+    return events
 
 
 @pytest.mark.long
@@ -256,7 +256,7 @@ def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser
         expect(visitor.status_message("Acknowledge: 541 done")).to_be_visible()
         assert [alarm["component"] for alarm in alarms_of(site, "acked=false")] == ["db1", "mail1"]
 
-        site.send(*(each | {"state": 0} for each in (switch, *behind[9:])))
+        site.send(*(event | {"state": 0} for event in (switch, *behind[9:])))
         expect(button(visitor, "3 problems, 11 alarms")).to_be_visible()
         expect(visitor.row("host0")).to_contain_text("9 alarms")
         assert [alarm["component"] for alarm in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]

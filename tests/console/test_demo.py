@@ -68,7 +68,7 @@ def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, ca
     assert progress == [(0, 0, 0), (1, 0, 0), (1, 0, 0), (1, 1, 0), (1, 1, 1)]
     assert "2/5 One person is paged" in printed
     screenshots.await_storm(site)
-    duties = {each["rota"]: each["first"]["id"] for each in site.web.get("/api/v1/on-call").json["data"]}
+    duties = {duty["rota"]: duty["first"]["id"] for duty in site.web.get("/api/v1/on-call").json["data"]}
     storm = {"entity_id": id_of(company.STORM_SWITCH), "receiver": f"{duties['demo-network']}-phone", "state": "sent"}
     eventually(lambda: site.db.notifications.find_one(storm))
     assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
@@ -78,7 +78,7 @@ def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, ca
 
 def test_demo_ids_are_prefixed_so_they_cannot_match_real_teams_or_owners(site):
     ids = site.db.rules.distinct("id", {"kind": {"$in": ["team", "contact"]}})
-    assert {each.partition("-")[0] for each in ids} == {"demo"}
+    assert {object_id.partition("-")[0] for object_id in ids} == {"demo"}
 
 
 def test_demo_data_does_not_complete_the_rest_of_the_setup_checklist(site):
@@ -128,7 +128,7 @@ def test_the_counts_of_the_alarm_list_agree_with_the_overview_or_say_why_not(vis
 
 
 def test_alarms_show_people_and_teams_by_their_names(visitor, site):
-    duties = {each["rota"]: each["first"]["name"] for each in site.web.get("/api/v1/on-call").json["data"]}
+    duties = {duty["rota"]: duty["first"]["name"] for duty in site.web.get("/api/v1/on-call").json["data"]}
     visitor.open()
     expect(visitor.row("db-par-2")).to_contain_text("✓ Yuki Tanaka")
     expect(visitor.page.locator(".facets")).to_contain_text(re.compile("Web shop.*Yuki Tanaka"))
@@ -321,7 +321,7 @@ def test_the_timeline_of_the_storm_is_the_same_in_the_console_and_from_the_comma
         visitor.page.get_by_role("button", name="Save the timeline").click()
     printed = canopsis("timeline", "web-lyo-1/http", "--zone", "Europe/Paris")[1]
     # A notification may be delivered in between, so only the parts without them are compared.
-    saved, printed = (re.sub("## Timeline[^#]*", "", each) for each in (download.value.path().read_text(), printed))
+    saved, printed = (re.sub("## Timeline[^#]*", "", text) for text in (download.value.path().read_text(), printed))
     assert (saved.splitlines()[0], saved.count("| Connection timed out |") > 40) == ("# Incident: sw-lyo-1", True)
     assert saved == printed
 
@@ -439,7 +439,7 @@ def test_resolved_alarms_show_what_failed_and_export_as_csv(visitor, site):
         page.get_by_role("button", name="Export as CSV").click()
     rows = list(csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines()))
     assert len(rows) == site.alarms(f"&{query}")
-    assert {each["State"] for each in rows} == {"warning", "critical"}
+    assert {row["State"] for row in rows} == {"warning", "critical"}
 
 
 def test_a_report_links_to_its_alarms_and_is_saved_as_pdf(visitor, site):
@@ -569,5 +569,5 @@ def test_removing_the_demo_leaves_only_the_real_data(site, canopsis):
             document for document in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(document))
         ], name
     logged = {head.entity_id for segment in site.db[event_log.COLLECTION].find() for head in segments.heads(segment)}
-    assert {each for each in logged if "Engine_" not in each} == {"resource:real1/disk"}
+    assert {entity_id for entity_id in logged if "Engine_" not in entity_id} == {"resource:real1/disk"}
     assert (site.db.rules.count_documents({}), site.alarms("&show=all")) == (0, 1)

@@ -138,7 +138,7 @@ def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp
             if is_done.is_set():
                 return
 
-    senders = [threading.Thread(target=keep_sending, args=(each,), daemon=True) for each in (send_mail, send_inform)]
+    senders = [threading.Thread(target=keep_sending, args=(send,), daemon=True) for send in (send_mail, send_inform)]
     gateway.start()
     for sender in senders:
         sender.start()
@@ -159,7 +159,7 @@ def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp
     def stored():
         groups = (group for segment in site.db[event_log.COLLECTION].find() for group in segments.groups(segment))
         own = (event for group in groups for event in group.events if event.connector_name == name)
-        return Counter(each.resource for each in own if each.connector != "gateway")
+        return Counter(event.resource for event in own if event.connector != "gateway")
 
     eventually(lambda: stored().keys() >= set(confirmed), 300)
     assert stored() == Counter(confirmed)

@@ -27,8 +27,8 @@ def site(tmp_path_factory, server_pool):
 @pytest.fixture(scope="module", autouse=True)
 def inbox(site):
     """The mail of a site whose shop is down. The operator is paged, and the status page has a subscriber."""
-    found = Inbox()
-    smtp = Controller(found, hostname=HOST, port=free_port())
+    mailbox = Inbox()
+    smtp = Controller(mailbox, hostname=HOST, port=free_port())
     smtp.start()
     items = [
         {"kind": "mail-server", "id": "default", "host": HOST, "port": smtp.port, "security": "none"}
@@ -48,7 +48,7 @@ def inbox(site):
     site.send(check("db01", 2))
     # The form proposes a service once some downtime is measured. No person is faster than that.
     eventually(lambda: site.web.get("/api/v1/sla?business_service=shop").json["data"][0]["seconds"]["down"] > 2)
-    yield found
+    yield mailbox
     smtp.stop()
 
 

@@ -27,7 +27,9 @@ def test_a_host_page_shows_its_open_alarms_and_latest_events(admin, site):
     site.send(check("host-of-its-own", 2, output="it smokes"))
     eventually(lambda: site.alarms("&component=host-of-its-own") == 1)
     lists = ("events", "entities")
-    eventually(lambda: all(site.web.get(f"/api/v1/{each}?search=host-of-its-own").json["data"] for each in lists))
+    eventually(
+        lambda: all(site.web.get(f"/api/v1/{endpoint}?search=host-of-its-own").json["data"] for endpoint in lists)
+    )
     admin.open("screen=entities&item=component%3Ahost-of-its-own&search=host-of-its-own")
     drawer = admin.page.get_by_role("complementary", name="Details")
     expect(drawer.get_by_role("table", name="Open alarms")).to_contain_text("it smokes")

@@ -25,8 +25,8 @@ def _host(site):
 @pytest.fixture(autouse=True)
 def _no_windows_left(site):
     yield
-    for each in stored(site):
-        site.web.call("DELETE", f"{WINDOWS}/{each['id']}")
+    for stored_window in stored(site):
+        site.web.call("DELETE", f"{WINDOWS}/{stored_window['id']}")
 
 
 def stored(site):
@@ -159,7 +159,9 @@ def test_maintenance_started_from_a_host_page_can_be_undone(admin, site):
     dialog.get_by_label("Stop").fill("2041-07-01T18:00")
     dialog.get_by_role("button", name="Start maintenance").click()
     expect(dialog).to_have_count(0)
-    assert [(each["hosts"], each["stop"]) for each in stored(site)] == [(["sql1"], "2041-07-01T16:00:00Z")]
+    assert [(stored_window["hosts"], stored_window["stop"]) for stored_window in stored(site)] == [
+        (["sql1"], "2041-07-01T16:00:00Z")
+    ]
     admin.press("u")
     eventually(lambda: not stored(site))
 

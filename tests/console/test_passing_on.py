@@ -13,16 +13,21 @@ from tests.support.servers import eventually
 @pytest.fixture
 def name(site):
     """The name of a failing host and of a receiver, which end with the test."""
-    found = f"p{uuid.uuid4().hex[:8]}"
-    assert site.web.post("/api/v1/receivers", {"id": found, "notifier": "log"}, "admin").status == 201
-    assert site.web.post("/api/v1/contacts", {"id": found, "name": "Paula Roux", "to": [found]}, "admin").status == 201
-    site.send(check(found, 2, tags=[found]))
-    eventually(lambda: site.alarms(f"&tag={found}") == 1)
-    yield found
-    site.send(check(found, 0))
-    eventually(lambda: site.alarms(f"&search={found}&state=1,2,3") == 0)
+    unique_name = f"p{uuid.uuid4().hex[:8]}"
+    assert site.web.post("/api/v1/receivers", {"id": unique_name, "notifier": "log"}, "admin").status == 201
+    assert (
+        site.web.post(
+            "/api/v1/contacts", {"id": unique_name, "name": "Paula Roux", "to": [unique_name]}, "admin"
+        ).status
+        == 201
+    )
+    site.send(check(unique_name, 2, tags=[unique_name]))
+    eventually(lambda: site.alarms(f"&tag={unique_name}") == 1)
+    yield unique_name
+    site.send(check(unique_name, 0))
+    eventually(lambda: site.alarms(f"&search={unique_name}&state=1,2,3") == 0)
     for kind in ("contacts", "receivers"):
-        site.web.call("DELETE", f"/api/v1/{kind}/{found}")
+        site.web.call("DELETE", f"/api/v1/{kind}/{unique_name}")
     site.db[change_feed.COLLECTION].delete_many({"topic": change_feed.NOTICES})
 
 

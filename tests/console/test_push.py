@@ -82,13 +82,18 @@ def services(site, certificates):
 @pytest.fixture
 def name(site):
     """The id of the operator's contact, and of a host and a rule that page it: by push, and an hour later by pager."""
-    found = f"db{uuid.uuid4().hex[:6]}"
-    channels = [{"to": f"push:{found}"}, {"to": "pager", "after": "1h"}]
-    call(site, "POST", "contacts", {"id": found, "user": "some-operator", "to": ["pager"], "channels": channels})
-    call(site, "POST", "notification-rules", {"id": found, "pattern": {"component": found}, "to": [f"contact:{found}"]})
-    yield found
+    unique_name = f"db{uuid.uuid4().hex[:6]}"
+    channels = [{"to": f"push:{unique_name}"}, {"to": "pager", "after": "1h"}]
+    call(site, "POST", "contacts", {"id": unique_name, "user": "some-operator", "to": ["pager"], "channels": channels})
+    call(
+        site,
+        "POST",
+        "notification-rules",
+        {"id": unique_name, "pattern": {"component": unique_name}, "to": [f"contact:{unique_name}"]},
+    )
+    yield unique_name
     for kind in ("rotas", "notification-rules", "contacts"):
-        site.web.call("DELETE", f"/api/v1/{kind}/{found}", "admin")
+        site.web.call("DELETE", f"/api/v1/{kind}/{unique_name}", "admin")
 
 
 def call(site, method, path, body=None, role="admin"):
@@ -158,7 +163,7 @@ def test_a_retry_goes_only_to_the_device_that_missed_the_push(site, services, na
         add_device(site, service)
     services[1].statuses += [406, 503]  # Windows throttles with 406.
     wait_for_notification(site, _id=send_test(site, name), state="sent")
-    assert [len(each.bodies) for each in services] == [1, 2]
+    assert [len(service.bodies) for service in services] == [1, 2]
 
 
 def test_an_endpoint_off_the_list_gets_no_request(site, services, name):
@@ -270,7 +275,9 @@ def test_malformed_pushes_are_shown_while_the_console_is_open(chromium, site, se
     with using_phone(chromium, site, services[0]) as visitor:
         app = InstalledApp(visitor)
         for count, data in enumerate(["", name, "null", '{"notification": {"title": 5}}'], 1):
-            assert [each["body"] for each in app.receive(data)] == ["Open Canopsis to see your pages."] * count
+            assert [notification["body"] for notification in app.receive(data)] == [
+                "Open Canopsis to see your pages."
+            ] * count
 
 
 def test_the_button_acknowledges_without_a_login_under_a_path_prefix(chromium, site, services, name):
@@ -376,7 +383,7 @@ def test_my_paging_shows_my_pages_and_shifts_and_warns_about_push_alone(browser,
         page.get_by_role("button", name="Remove pager").tap()
         page.get_by_role("button", name="Confirm").tap()
         expect(page.get_by_text("Push is your only channel")).to_be_visible()
-        assert [each["reason"] for each in call(site, "GET", "on-call-readiness")] == ["push-only"]
+        assert [finding["reason"] for finding in call(site, "GET", "on-call-readiness")] == ["push-only"]
 
         with visiting(browser, site, storage_state=page.context.storage_state(), locale="fr-FR", **PHONE) as french:
             french.open()

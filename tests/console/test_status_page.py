@@ -32,11 +32,11 @@ def site(tmp_path_factory, server_pool):
 
 @pytest.fixture
 def inbox(site):
-    found = Inbox()
-    smtp = Controller(found, hostname=HOST, port=free_port())
+    mailbox = Inbox()
+    smtp = Controller(mailbox, hostname=HOST, port=free_port())
     smtp.start()
     save(site, "mail-servers/default", host=HOST, port=smtp.port, security="none", sender="status@example.org")
-    yield found
+    yield mailbox
     smtp.stop()
 
 

@@ -37,12 +37,12 @@ def alarm(site):
     eventually(
         lambda: site.alarms(f"&component={host}") and site.web.get(f"/api/v1/events?component={host}").json["total"]
     )
-    found = site.web.get(f"/api/v1/alarms?component={host}").json["data"][0]
-    yield found
-    for path in (RULE, *(f"/api/v1/{each}" for each in reversed(NAMED))):
+    open_alarm = site.web.get(f"/api/v1/alarms?component={host}").json["data"][0]
+    yield open_alarm
+    for path in (RULE, *(f"/api/v1/{endpoint}" for endpoint in reversed(NAMED))):
         site.web.call("DELETE", path)
-    for each in (notices, notifications):
-        site.db[each.COLLECTION].delete_many({"alarm_id": found["_id"]})
+    for module in (notices, notifications):
+        site.db[module.COLLECTION].delete_many({"alarm_id": open_alarm["_id"]})
     site.send(check(host, 0))
     eventually(lambda: not site.alarms(f"&component={host}"))
 
@@ -107,7 +107,7 @@ def store_notifications(site, alarm):
     now, name, to = time.time(), alarm["_id"], ["why-phone", "why-chat"]
     log = [LogEntry(now, Verdict("told", ", ".join(to)), ("opened",))]
     page = Page(notification_id="page", at=now, severity=3)
-    recipients = [Recipient(name=each, page=page, is_current=True) for each in to]
+    recipients = [Recipient(name=name, page=page, is_current=True) for name in to]
     run = EscalationRun(owners=(), started_at=now, step_at=now, reminded_at=now, audience=to)
     facts = {"phase": Phase.NOTIFYING, "armed": True, "since": 0.0, "wake_at": now + 900, "log": log}
     facts |= {"recipients": recipients, "runs": [run]}

@@ -65,9 +65,9 @@ def test_acknowledgements_sync_between_canopsis_and_icinga_without_duplicates(
             icinga.result(*DISK, 1)
             eventually(lambda: listed("alarms?connector=icinga")[0]["state"] == 1)
 
-        steps = [each["type"] for each in listed(f"alarms/{alarm_id}/steps")]
+        steps = [step["type"] for step in listed(f"alarms/{alarm_id}/steps")]
         assert (steps.count("ack"), steps.count("ackremove")) == (2, 2)
-        assert sorted(each["receipt"].split(" for ")[0] for each in listed("notifications")) == [
+        assert sorted(notification["receipt"].split(" for ")[0] for notification in listed("notifications")) == [
             "Icinga accepts the login; nothing was written",
             "Successfully acknowledged problem",
             "Successfully removed acknowledgement",

@@ -21,7 +21,7 @@ HAS_IMAGE = os.geteuid() == 0 or "CANOPSIS_TEST_IMAGE" in os.environ
 @pytest.mark.skipif(not HAS_IMAGE, reason="only root builds an image of a host, or CANOPSIS_TEST_IMAGE names one")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_molecule_scenario_passes(request, name):
-    named = request.config.option.keyword or any("molecule" in each for each in request.config.args)
+    named = request.config.option.keyword or any("molecule" in argument for argument in request.config.args)
     if name not in SHORT and not named:
         pytest.skip("runs when the stage is named: ./run-tests.sh molecule")
     result, started = result_file(ROOT, name), time.monotonic()

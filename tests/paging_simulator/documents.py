@@ -150,7 +150,7 @@ def apply_absences(rotas: dict, absences: list[Absence], active_contacts: set[st
 def stored_contacts(site: Site) -> dict[str, Contact]:
     contacts = {name: Contact(id=name, to=list(addresses)) for name, addresses in site.contacts.items()}
     for name, ladder in site.ladders.items():
-        channels = [channel_document(each) for each in ladder]
+        channels = [channel_document(channel) for channel in ladder]
         contacts[name] = parse(Contact, {"id": name, "to": contacts[name].to, "timezone": "UTC", "channels": channels})
     return contacts
 

@@ -96,7 +96,9 @@ class Simulation:
 
     def rotas(self) -> dict:
         rotas = {
-            rota.id: documents.stored_rota(rota, tuple(each for each in self.overrides if each.rota == rota.id))
+            rota.id: documents.stored_rota(
+                rota, tuple(override for override in self.overrides if override.rota == rota.id)
+            )
             for rota in self.day.site.rotas
         }
         if absences := self.day.operations_of(scenario.Absence):
@@ -151,8 +153,8 @@ class Simulation:
             return
         deliveries, predictions = self.pipeline.explain(alarm)
         cited = tuple(
-            CitedMessage(each.notification_id, each.state == "sent", bool(each.through), each.earlier)
-            for each in deliveries
+            CitedMessage(delivery.notification_id, delivery.state == "sent", bool(delivery.through), delivery.earlier)
+            for delivery in deliveries
         )
         self.observations.explanations.append(Explanation(self.time_of_day, alarm.id, cited, tuple(predictions)))
 
@@ -201,7 +203,7 @@ class AlarmList:
     def _describe(self, report: scenario.Report) -> dict:
         """Return what the business service engine adds to a check: the members that cause its state."""
         services, name = self._site.business_services, report.entity
-        members = {each: self.latest[each] for each in services[name] if each in self.latest}
+        members = {member: self.latest[member] for member in services[name] if member in self.latest}
         causes = [
             {"name": member} | ({"business_service": member} if member in services else {"alarm_id": alarm.id})
             for member, alarm in members.items()
@@ -226,7 +228,7 @@ class AlarmList:
             fields["state"] = act.state
         # The API skips the followers that an action does not apply to, such as those that are acknowledged already.
         followers = self.followers_of(alarm.id) if act.with_followers else []
-        for target in [alarm, *(each for each in followers if not event_type.objection(each))]:
+        for target in [alarm, *(follower for follower in followers if not event_type.objection(follower))]:
             entity, with_cause = entity_of(target), target is not alarm
             extra = {WITH_CAUSE: True} if with_cause else {}
             event = self._event(event_type.struct, entity, alarm_id=target.id, author=author, extra=extra, **fields)

@@ -306,10 +306,12 @@ class DayBuilder:
 
     def add_business_services(self) -> None:
         """Report the state of each business service, which enters the chain as the check of its own entity."""
-        reports = sorted((each for each in self.operations if isinstance(each, Report)), key=lambda each: each.at)
+        reports = sorted(
+            (operation for operation in self.operations if isinstance(operation, Report)), key=lambda each: each.at
+        )
         for name, members in self.site.business_services.items():
             states, shown = dict.fromkeys(members, OK), OK
-            for report in (each for each in reports if each.entity in members):
+            for report in (report for report in reports if report.entity in members):
                 states[report.entity] = report.state
                 worst = max(states.values(), key=SEVERITY.get)
                 if worst != shown:

@@ -79,7 +79,7 @@ KNOWN_FAULTS = (
 def classify(day: Day, observations: Observations, violations: list[Violation]) -> set[str]:
     """Return the names of the known faults that the violations show."""
     facts = Facts(day, observations)
-    silences = [each for each in violations if each.kind in ("silence", "page_late", "waited_too_long")]
+    silences = [violation for violation in violations if violation.kind in ("silence", "page_late", "waited_too_long")]
     return {
         fault.__name__
         for problem in find_problems(facts)

@@ -102,7 +102,7 @@ class Outbox:
 
     def _attempt(self, lane: Lane, destination: str) -> None:
         simulation, now = self._simulation, self._simulation.time_of_day
-        outages = [each for each in self.outages if each.destination == destination and now < each.until]
+        outages = [outage for outage in self.outages if outage.destination == destination and now < outage.until]
         allowance = self._limit(destination) - sum(at > simulation.now - MINUTE for at in lane.attempted_at)
         lane.attempted_at.append(simulation.now)
 

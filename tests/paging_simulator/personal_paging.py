@@ -38,18 +38,18 @@ def add_personal_paging(day: Day) -> Day:
     site = add_ladders(random, day.site)
     channels = site.receivers[len(day.site.receivers) :]
     timeouts = (None, 5 * MINUTE, 20 * MINUTE)
-    rules = tuple(each if each.direct else replace(each, ack_timeout=random.choice(timeouts)) for each in site.rules)
+    rules = tuple(rule if rule.direct else replace(rule, ack_timeout=random.choice(timeouts)) for rule in site.rules)
     site = replace(site, rules=rules)
 
-    operations = [with_duration(random, each) for each in day.operations]
-    failures = [each for each in day.operations_of(Report) if each.state]
-    for channel in (each for each in channels if failures and random.random() < 0.15):
+    operations = [with_duration(random, operation) for operation in day.operations]
+    failures = [report for report in day.operations_of(Report) if report.state]
+    for channel in (channel for channel in channels if failures and random.random() < 0.15):
         start = random.choice(failures).at - 1
         operations.append(Outage(start, start + random.choice((3 * MINUTE, HOUR)), channel, random.random() < 0.5))
     for failure in random.choices(failures, k=random.randint(0, 2)) if failures else ():
         at = round(failure.at + random.uniform(1, 15 * MINUTE), 1) + 0.05
         operations.append(PageByHand(at, failure.entity, random.choice(("", random.choice(ADDRESSES)))))
-    in_order = sorted((each for each in operations if 0 < each.at < DAY), key=lambda each: each.at)
+    in_order = sorted((operation for operation in operations if 0 < operation.at < DAY), key=lambda each: each.at)
     return replace(day, site=site, operations=tuple(in_order))
 
 

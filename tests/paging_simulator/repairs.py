@@ -20,7 +20,7 @@ def add_repairs(day: Day) -> Day:
     if day.seed < FIRST_SEED or random.random() >= SHARE_OF_DAYS:
         return day
 
-    first_failures = {each.entity: each.at for each in reversed(day.operations_of(Report)) if each.state}
+    first_failures = {report.entity: report.at for report in reversed(day.operations_of(Report)) if report.state}
     repairs = [
         generate_repair(random, entity, at)
         for entity, at in first_failures.items()

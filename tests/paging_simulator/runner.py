@@ -68,7 +68,7 @@ def run_days(seeds: Sequence[int], pipeline: str = "current", make_day: Callable
         summary.message_count += len(observations.messages)
         summary.operations.update(day.incidents)
         summary.operations.update(
-            each.action if isinstance(each, Act) else type(each).__name__ for each in day.operations
+            operation.action if isinstance(operation, Act) else type(operation).__name__ for operation in day.operations
         )
         for kind in {violation.kind for violation in violations}:
             summary.violations.setdefault(kind, []).append(seed)

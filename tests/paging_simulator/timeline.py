@@ -12,9 +12,16 @@ from tests.paging_simulator.scenario import STATE_NAMES, Act, AskWhy, Day, Opera
 
 
 def format_timeline(day: Day, observations: Observations, violations: list[Violation], *, until: float = inf) -> str:
-    entries = [(each.at, describe_operation(each)) for each in day.operations if not isinstance(each, Act | AskWhy)]
+    entries = [
+        (operation.at, describe_operation(operation))
+        for operation in day.operations
+        if not isinstance(operation, Act | AskWhy)
+    ]
     entries += describe_observations(observations)
-    entries += [(each.at, f"VIOLATION {each.kind}: {each.entity} {each.rule} {each.detail}") for each in violations]
+    entries += [
+        (violation.at, f"VIOLATION {violation.kind}: {violation.entity} {violation.rule} {violation.detail}")
+        for violation in violations
+    ]
     entries.sort(key=lambda entry: entry[0])
     lines = [f"{clock(at)}.{int(round(at % 1, 3) * 10) % 10}  {text}" for at, text in entries if at <= until]
     return "\n".join([f"Seed {day.seed}: {', '.join(day.incidents)}", *describe_site(day.site), "", *lines])
@@ -70,8 +77,10 @@ def describe_observations(observations: Observations) -> Iterator[tuple[float, s
             f"    {message.id[:10]} [{message.rule}] to {message.destination}: {what}{outcome_of(message)}",
         )
     for explanation in observations.explanations:
-        cited = [f"{each.id[:10]}{'' if each.delivered else ' (undelivered)'}" for each in explanation.messages]
-        coming = [f"{each.destination} at {clock(each.at)}" for each in explanation.next]
+        cited = [
+            f"{message.id[:10]}{'' if message.delivered else ' (undelivered)'}" for message in explanation.messages
+        ]
+        coming = [f"{next_page.destination} at {clock(next_page.at)}" for next_page in explanation.next]
         yield explanation.at, f"why {entities[explanation.alarm_id]}: messages {cited}, next {coming}"
 
 

@@ -24,23 +24,23 @@ GIVEN = "CANOPSIS_TEST_SITE"
 def site(request):
     """A running site. A test that breaks it must repair it."""
     if given := os.environ.get(GIVEN):
-        found = LocalSite.at(Path(given))
-        found.ready()
-        yield found
+        local_site = LocalSite.at(Path(given))
+        local_site.ready()
+        yield local_site
         return
     # Keep the path short, because Unix socket paths are limited to 107 bytes.
     with tempfile.TemporaryDirectory(prefix="canopsis-site-") as folder:
-        found = LocalSite(Prefix(Path(folder)), free_ports())
+        local_site = LocalSite(Prefix(Path(folder)), free_ports())
         try:
-            found.build()
-            found.ready()
-            yield found
+            local_site.build()
+            local_site.ready()
+            yield local_site
         finally:
             try:
                 if request.session.testsfailed or sys.exc_info()[0]:
-                    found.keep_logs()
+                    local_site.keep_logs()
             finally:
-                found.remove()
+                local_site.remove()
 
 
 @pytest.fixture

@@ -148,14 +148,14 @@ class LocalSite:
 
     def listed(self, path: str, **query: object) -> list[dict[str, Any]]:
         """Return the ``data`` of a list request, which must succeed."""
-        found = self.api.data("GET", f"{API}/{path}", query=query)
-        assert isinstance(found, list), f"{path}?{urlencode(query)} is no list: {found!r}"
-        return found
+        documents = self.api.data("GET", f"{API}/{path}", query=query)
+        assert isinstance(documents, list), f"{path}?{urlencode(query)} is no list: {documents!r}"
+        return documents
 
     def one(self, path: str) -> dict[str, Any]:
         """Return the single item at ``path``. The request must succeed."""
-        (found,) = self.listed(path)
-        return found
+        (document,) = self.listed(path)
+        return document
 
     # --- servers and processes
 
@@ -184,24 +184,24 @@ class LocalSite:
 
     def pid(self, program: str) -> int:
         """Return the process id of a program that runs."""
-        found = self.programs()[program]
-        assert found.state == RUNNING, f"{program} is {found.state}: {found.description}"
-        return found.pid
+        program_state = self.programs()[program]
+        assert program_state.state == RUNNING, f"{program} is {program_state.state}: {program_state.description}"
+        return program_state.pid
 
     def kill(self, program: str) -> int:
         """Kill a program and everything it started; return its process id."""
         pid = self.pid(program)
-        for each in [pid, *descendants(pid)]:
+        for process_id in [pid, *descendants(pid)]:
             with suppress(ProcessLookupError):
-                os.kill(each, signal.SIGKILL)
+                os.kill(process_id, signal.SIGKILL)
         return pid
 
     def runs_again(self, program: str, old: int, timeout: float = 120.0):
         """Wait until supervisord has restarted ``program`` with a pid other than ``old``."""
 
         def again() -> bool:
-            found = self.programs()[program]
-            return found.state == RUNNING and found.pid != old
+            program_state = self.programs()[program]
+            return program_state.state == RUNNING and program_state.pid != old
 
         eventually(again, timeout, f"{program} runs again")
 
@@ -215,8 +215,8 @@ class LocalSite:
         response = self.ask("GET", "status")
         if not response.good:
             return False
-        (found,) = response.json()["data"]
-        held = {partition["partition"] for partition in found["partitions"] if partition["process"] == "worker"}
+        (status,) = response.json()["data"]
+        held = {partition["partition"] for partition in status["partitions"] if partition["process"] == "worker"}
         return held == set(range(settings.chain(self.prefix).partitions))
 
 
@@ -283,21 +283,21 @@ def descendants(pid: int) -> list[int]:
         with suppress(OSError):
             fields = entry.read_text().rpartition(")")[2].split()
             children.setdefault(int(fields[1]), []).append(int(entry.parent.name))
-    found, queue = [], [pid]
+    pids, queue = [], [pid]
     while queue:
         born = children.get(queue.pop(), [])
-        found += born
+        pids += born
         queue += born
-    return found
+    return pids
 
 
 def processes_of(folder: Path) -> dict[int, str]:
     """Return the command lines of processes that name a path in ``folder``, by process id."""
-    found = {}
+    command_lines = {}
     mark = re.compile(re.escape(f"{folder}/"))
     for entry in Path("/proc").glob("[0-9]*/cmdline"):
         with suppress(OSError):
             line = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace").strip()
             if mark.search(line) and int(entry.parent.name) != os.getpid():
-                found[int(entry.parent.name)] = line
-    return found
+                command_lines[int(entry.parent.name)] = line
+    return command_lines

@@ -18,11 +18,13 @@ def values(secrets: Mapping[str, Any]) -> dict[str, str]:
 
     Raises ValueError when there is none: then a scan would always pass.
     """
-    found = {name: value for name, value in secrets.items() if isinstance(value, str) and "{{" not in value}
-    found = {name: value for name, value in found.items() if len(value) >= SHORTEST}
-    if not found:
+    searchable_secrets = {
+        name: value for name, value in secrets.items() if isinstance(value, str) and "{{" not in value
+    }
+    searchable_secrets = {name: value for name, value in searchable_secrets.items() if len(value) >= SHORTEST}
+    if not searchable_secrets:
         raise ValueError("no secret to look for")
-    return found
+    return searchable_secrets
 
 
 def shown(log: str, secrets: Mapping[str, Any]) -> list[str]:
@@ -43,9 +45,9 @@ def parts(value: str) -> Iterable[str]:
 def main() -> int:
     """Scan the log for the values in the secrets file, and return 1 if any is found."""
     log, secrets = (Path(name).read_text(errors="replace") for name in sys.argv[1:3])
-    found = shown(log, yaml.safe_load(secrets))
-    sys.stdout.write("\n".join(found or ["no secret is shown"]) + "\n")
-    return 1 if found else 0
+    leaks = shown(log, yaml.safe_load(secrets))
+    sys.stdout.write("\n".join(leaks or ["no secret is shown"]) + "\n")
+    return 1 if leaks else 0
 
 
 if __name__ == "__main__":

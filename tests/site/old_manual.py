@@ -107,7 +107,7 @@ class Reader:
         return seen
 
     def _stored(self):
-        return [f"{kind}/{each['id']}" for kind in KINDS for each in self.site.listed(kind)]
+        return [f"{kind}/{document['id']}" for kind in KINDS for document in self.site.listed(kind)]
 
     def _write_files(self, page):
         # Only the first two examples: a later one drops all events.
@@ -129,7 +129,7 @@ class Reader:
         if re.match(r"canopsis (alarms|status|\S+ list)", line):
             # Tables are for people, and may be reworded.
             shape |= self._shape(f"{line} --json")
-        return {each for each in shape if not re.search(RECENT, each)}
+        return {field for field in shape if not re.search(RECENT, field)}
 
     def _shape(self, line):
         root = self.site.prefix.path

@@ -53,18 +53,18 @@ def check(component, resource, state=2, **more):
 def fields(value, path=""):
     """Return the paths of all fields of an answer."""
     if isinstance(value, list):
-        return {found for each in value for found in fields(each, path)}
+        return {field for element in value for field in fields(element, path)}
     if isinstance(value, dict):
-        return {path}.union(*(fields(each, f"{path}.{name}") for name, each in value.items()))
+        return {path}.union(*(fields(child, f"{path}.{name}") for name, child in value.items()))
     return {path}
 
 
 def lost(old, new, path=""):
     """Return the parts of ``old`` that are missing from ``new``. Additional fields are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
-        return [found for name in old for found in lost(old[name], new.get(name, "(missing)"), f"{path} {name}")]
+        return [loss for name in old for loss in lost(old[name], new.get(name, "(missing)"), f"{path} {name}")]
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        return [found for pair in zip(old, new, strict=True) for found in lost(*pair, path)]
+        return [loss for pair in zip(old, new, strict=True) for loss in lost(*pair, path)]
     return [] if old == new else [f"{path}: {old!r:.200} became {new!r:.200}"]
 
 
@@ -87,20 +87,20 @@ class Program:
             response = connection.getresponse()
             is_pdf = response.getheader("Content-Type") == "application/pdf"
             text = response.read().decode("latin-1" if is_pdf else "utf-8")
-        found = json.loads(text) if "json" in response.getheader("Content-Type", "") else text
-        return response.status, found, response.getheader("Set-Cookie", "").partition(";")[0]
+        response_body = json.loads(text) if "json" in response.getheader("Content-Type", "") else text
+        return response.status, response_body, response.getheader("Set-Cookie", "").partition(";")[0]
 
     def call(self, method, path, body=None, headers=None, status=None):
         """Make a call that must succeed or return ``status``, and return its data."""
-        code, found, self.cookie = self.ask(method, path, body, headers)
-        assert code == status if status else code < 400, (method, path, code, found)
-        self.seen.setdefault((method, self.documented(path)), set()).update(fields(found, str(code)))
-        return found.get("data", found) if isinstance(found, dict) else found
+        code, content, self.cookie = self.ask(method, path, body, headers)
+        assert code == status if status else code < 400, (method, path, code, content)
+        self.seen.setdefault((method, self.documented(path)), set()).update(fields(content, str(code)))
+        return content.get("data", content) if isinstance(content, dict) else content
 
     def documented(self, path):
         """Return the OpenAPI path that matches ``path``, or None."""
         asked = _absolute_path(path).partition("?")[0]
-        fitting = [each for each in self.paths if re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", each), asked)]
+        fitting = [template for template in self.paths if re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", template), asked)]
         return min(fitting, key=lambda each: each.count("{"), default=None)
 
     def first(self, path):
@@ -153,7 +153,9 @@ class Program:
         assert every - self.seen.keys() == set()
         seen, self.seen = self.seen, {}
         # The audit trail uses the names of hosts as keys.
-        return {call: {each.replace(f":{name}-", ":NAME-") for each in found} for call, found in seen.items()}
+        return {
+            call: {field.replace(f":{name}-", ":NAME-") for field in field_paths} for call, field_paths in seen.items()
+        }
 
     def _commands(self, name):
         ensure = ("user", "ensure", name, "--role", "operator", "--password-file", "-")
@@ -162,10 +164,10 @@ class Program:
         self.site.good("canopsis", "check", "--component", name, "--", "echo", "OK")
         key = f"user key {name}" if self.is_first else f"key make {name} --for 90d"
         for line in (key, "user list", "alarms --state warning --not-acked", "version", "migrate"):
-            found = self.site.good_json("canopsis", *line.split(), "--json")
-            self.seen["canopsis", line.replace(name, "NAME")] = fields(found)
+            output = self.site.good_json("canopsis", *line.split(), "--json")
+            self.seen["canopsis", line.replace(name, "NAME")] = fields(output)
             if line == key:
-                self.users_key = {"X-Canopsis-Authkey": found["authkey"]}
+                self.users_key = {"X-Canopsis-Authkey": output["authkey"]}
         self.site.good("canopsis", "config", "check")
 
     def _alarms(self, name):
@@ -293,21 +295,21 @@ class Program:
 
     def documents(self):
         """Return what ``use("before")`` has stored, as the API shows it, by list and id."""
-        found = {}
+        documents_by_path = {}
         for query in filter(self.documented, LISTS):
             path = query.partition("?")[0]
-            for each in self._list_all(f"{query}&limit=1000"):
+            for document in self._list_all(f"{query}&limit=1000"):
                 if path == "metrics":
-                    place = f"metrics/{quote(each['entity_id'], safe='')}/{quote(each['metric'], safe='')}"
-                    found[place] = each | {"points": self.call("GET", f"{place}?from=-1d")}
+                    place = f"metrics/{quote(document['entity_id'], safe='')}/{quote(document['metric'], safe='')}"
+                    documents_by_path[place] = document | {"points": self.call("GET", f"{place}?from=-1d")}
                     continue
-                place = f"{path}/{each.get('_id') or each['id']}"
+                place = f"{path}/{document.get('_id') or document['id']}"
                 whole = self.call("GET", place)[0] if path in ("alarms", "dead-letters") else {}
                 if path == "alarms" and not self.is_first:
                     # The old release showed the newest steps and a count of the rest. This one shows all steps.
                     whole["steps"] = self._steps(place)
-                found[f"{place} {each.get('user', '')}"] = each | whole
-        return found
+                documents_by_path[f"{place} {document.get('user', '')}"] = document | whole
+        return documents_by_path
 
     def _list_all(self, query, cursor=""):
         status, page, _ = self.ask("GET", query + cursor)
@@ -326,11 +328,11 @@ class Program:
         lists = [f"{path}?" for path, methods in self.paths.items() if "get" in methods and "{" not in path]
         lists += ["metrics/resource:before%2Fdisk/%2F?", "alarms?show=all&", "alarms?show=resolved&"]
         asked = (
-            path + urlencode({each["name"]: value})
+            path + urlencode({parameter["name"]: value})
             for path in lists
-            for each in self.paths[self.documented(path)]["get"].get("parameters", ())
-            if each["in"] == "query"
-            for value in VALUES.get(each["name"]) or _values(each["schema"])
+            for parameter in self.paths[self.documented(path)]["get"].get("parameters", ())
+            if parameter["in"] == "query"
+            for value in VALUES.get(parameter["name"]) or _values(parameter["schema"])
         )
         return {query for query in asked if self.ask("GET", query)[0] == 200}
 

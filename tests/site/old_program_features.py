@@ -87,7 +87,7 @@ def plan_shifts_and_maintenance(program, name):
 
 
 def edit_entities(program, name):
-    host, brief = (f"entities/{quote(f'component:{name}-{each}')}" for each in ("child", "brief"))
+    host, brief = (f"entities/{quote(f'component:{name}-{suffix}')}" for suffix in ("child", "brief"))
     program.call("POST", "entities", {"component": f"{name}-brief"})
     program.call("DELETE", brief)
     program.call("POST", "entity-imports?origin=cmdb", [{"component": f"{name}-switch", "infos": {"site": "Lyon"}}])

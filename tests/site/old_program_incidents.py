@@ -187,7 +187,7 @@ def receiving_mail(program, mail_server):
 
 def wait_for_link(mails, address, action):
     def find_link():
-        text = "\n".join(each.get_body(("plain",)).get_content() for each in mails if each["To"] == address)
+        text = "\n".join(mail.get_body(("plain",)).get_content() for mail in mails if mail["To"] == address)
         return re.search(rf"/status-page/[^/]+/{action}/\S+", text)
 
     return eventually(find_link, 120, f"{address} gets a link to {action}")[0]
@@ -212,7 +212,7 @@ def subscribe(program, name, incident):
         link = wait_for_link(mails, ann, "unsubscribe")
 
         program.call("PUT", f"maintenance-windows/{name}-announced", future_day(5) | {"business_services": [name]})
-        eventually(lambda: any("Planned" in each["Subject"] for each in mails), 120, "the maintenance is announced")
+        eventually(lambda: any("Planned" in mail["Subject"] for mail in mails), 120, "the maintenance is announced")
         eventually(lambda: not program.first(f"{page}/subscribers")["queued"], 60, "all mail is sent")
     return link
 
@@ -278,4 +278,4 @@ def assert_devices_are_kept(program):
 
 def assert_open_proposal_is_kept(program):
     [report] = program.call("GET", f"business-services/before/sla?period={program.saved['before']['outage_day']}")
-    assert [each["start"] % DAY for each in report["proposals"]] == [13 * HOUR]
+    assert [proposal["start"] % DAY for proposal in report["proposals"]] == [13 * HOUR]

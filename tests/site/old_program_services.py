@@ -245,7 +245,7 @@ def assert_sla_history_is_kept(program):
     [report] = program.call("GET", f"business-services/before/sla?period={day}")
     for figures in (listed, report):
         assert (figures["seconds"]["down"], figures["seconds"]["excused"]) == (23 * HOUR, HOUR)
-    assert [each["reason"] for each in report["corrections"]] == ["prévu"]
+    assert [correction["reason"] for correction in report["corrections"]] == ["prévu"]
     [uncorrected] = program.call("GET", f"business-services/before/sla?period={day}&revision=1")
     assert uncorrected["seconds"]["down"] == DAY
 
@@ -261,8 +261,10 @@ def assert_definitions_still_apply(program):
     [requested] = program.call("POST", "report-schedules/before/send")
     eventually(lambda: len(program.site.listed("notifications", rule=requested["rule"])) > 1, 90, "a report is queued")
     # The rule also gets the brief windows on unknown hosts, if the engine happens to run during one.
-    subjects = [each["subject"] for each in program.site.listed("notifications", rule="before-back")]
-    assert [each for each in subjects if each.endswith("before-back")] == ["Maintenance: before-back"], subjects
+    subjects = [notification["subject"] for notification in program.site.listed("notifications", rule="before-back")]
+    assert [subject for subject in subjects if subject.endswith("before-back")] == ["Maintenance: before-back"], (
+        subjects
+    )
     program.call("DELETE", "suggestions/before/rejection")
 
 

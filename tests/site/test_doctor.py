@@ -14,8 +14,8 @@ pytestmark = pytest.mark.long
 
 def findings(site):
     """Return the doctor's findings, except warnings that other tests may have caused."""
-    found = json.loads(site.command("canopsis", "doctor", "--json").out)["findings"]
-    return [each for each in found if each["severity"] != "warning" or "mode" in each["what"]]
+    all_findings = json.loads(site.command("canopsis", "doctor", "--json").out)["findings"]
+    return [finding for finding in all_findings if finding["severity"] != "warning" or "mode" in finding["what"]]
 
 
 def follow_advice(site, wanted):
@@ -25,19 +25,19 @@ def follow_advice(site, wanted):
         return next((finding for finding in findings(site)[:1] if finding["command"] == wanted), None)
 
     try:
-        found = eventually(first, 120, f"the doctor says: {wanted}")
+        matching_finding = eventually(first, 120, f"the doctor says: {wanted}")
     finally:
         done = run(["sh", "-c", wanted], {"PATH": f"{site.prefix.path}/bin:/usr/bin:/bin"}, COMMAND_SECONDS)
     assert done.code == 0, done.text
     eventually(lambda: not findings(site), 180, "the doctor finds nothing")
-    return found
+    return matching_finding
 
 
 @pytest.mark.parametrize("service", ["webserver", "amqp2engines", "mongodb", "rabbitmq-server"])
 def test_doctor_finds_a_stopped_service_and_its_advice_fixes_it(site, service):
     site.good("service", service, "stop")
-    found = follow_advice(site, f"service {service} start")
-    assert (found["severity"], bool(found["effects"])) == ("down", True)
+    finding = follow_advice(site, f"service {service} start")
+    assert (finding["severity"], bool(finding["effects"])) == ("down", True)
 
 
 def test_doctor_advises_hypcontrol_start_when_everything_is_stopped(site):

@@ -28,20 +28,20 @@ def points(site: LocalSite, entity: str, metric: str) -> list[list[float]]:
 
 def newest(site: LocalSite, entity: str, metric: str) -> list[float] | None:
     """Return the latest point of a metric, or None if it is stale because an earlier test interrupted collection."""
-    found = points(site, entity, metric)[-1:]
-    return found[0] if found and found[0][0] > time.time() - FRESH else None
+    latest_points = points(site, entity, metric)[-1:]
+    return latest_points[0] if latest_points and latest_points[0][0] > time.time() - FRESH else None
 
 
 def series(site: LocalSite, search: str) -> list[tuple[str, str]]:
     """Return entity and name of the metrics whose entity or name has ``search`` in it."""
-    found = site.listed("metrics", search=search, limit=200)
-    return [(each["entity_id"], each["metric"]) for each in found]
+    metrics = site.listed("metrics", search=search, limit=200)
+    return [(metric["entity_id"], metric["metric"]) for metric in metrics]
 
 
 @pytest.mark.parametrize(("word", "low", "high"), [("cpu", 0.0, 1e6), ("memory", 0.0, 1e15), ("shortterm", 0.0, 1e4)])
 def test_collectd_reports_plausible_metrics_for_this_host(steady, word, low, high):
-    found = eventually(lambda: series(steady, word), 120, f"collectd's {word} is listed")
-    entity, metric = found[0]
+    listed_series = eventually(lambda: series(steady, word), 120, f"collectd's {word} is listed")
+    entity, metric = listed_series[0]
     assert HOST in entity, f"{entity} is not of this host"
     when, value = eventually(lambda: newest(steady, entity, metric), 120, f"a fresh point of {entity} {metric}")
     assert when <= time.time() + 5
@@ -49,8 +49,10 @@ def test_collectd_reports_plausible_metrics_for_this_host(steady, word, low, hig
 
 
 def test_reported_memory_matches_the_memory_of_this_host(steady):
-    found = eventually(lambda: series(steady, "memory"), 120, "collectd's memory is listed")
-    total = sum(points(steady, entity, metric)[-1][1] for entity, metric in found if points(steady, entity, metric))
+    listed_series = eventually(lambda: series(steady, "memory"), 120, "collectd's memory is listed")
+    total = sum(
+        points(steady, entity, metric)[-1][1] for entity, metric in listed_series if points(steady, entity, metric)
+    )
     real = 1024 * int(Path("/proc/meminfo").read_text().split()[1])
     assert 0.5 * real < total < 1.5 * real
 
@@ -60,7 +62,7 @@ def test_engines_report_their_own_metrics(steady, engine):
     entity = f"resource:{HOST}/Engine_{engine}"
 
     def names() -> set[str]:
-        return {each["metric"] for each in steady.listed("metrics", entity_id=entity)}
+        return {metric["metric"] for metric in steady.listed("metrics", entity_id=entity)}
 
     eventually(lambda: names() >= OWN, 60, f"metrics of {entity}")
     when, _ = eventually(lambda: newest(steady, entity, "cps_in"), 120, f"a fresh point of {entity} cps_in")

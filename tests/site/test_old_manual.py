@@ -29,8 +29,8 @@ WIDENED = {
 
 
 def parsed(start):
-    found = {line for page in pages().values() for line in lines(page) if matches(PARSED, line)}
-    calls = [shlex.split(line) for line in sorted(found) if re.match(start, line)]
+    command_lines = {line for page in pages().values() for line in lines(page) if matches(PARSED, line)}
+    calls = [shlex.split(line) for line in sorted(command_lines) if re.match(start, line)]
     assert calls
     return calls
 

@@ -16,16 +16,16 @@ def test_prove_passes_on_a_real_site_while_its_processes_are_killed(site):
     arguments = ("--rounds", str(ROUNDS), "--events", "80", "--freeze", "2", "--seed", "5", "--yes", "--json")
     done = site.command("canopsis", "prove", "--strikes", "engines,database,freeze", *arguments)
     assert done.code == 0, done.text
-    found = json.loads(done.out)
-    assert found["proved"] is True
-    struck = [each["strikes"].split(" (")[0] for each in found["rounds"]]
+    report = json.loads(done.out)
+    assert report["proved"] is True
+    struck = [round_report["strikes"].split(" (")[0] for round_report in report["rounds"]]
     assert struck[:4] == ["kill engine-cleaner", "kill engine-sender", "kill engine-worker", "kill mongodb"]
-    assert [each.rpartition(" ")[0].rpartition(" ")[0] for each in struck[4:]] == [
+    assert [strike.rpartition(" ")[0].rpartition(" ")[0] for strike in struck[4:]] == [
         "freeze engine-cleaner",
         "freeze engine-sender",
         "freeze engine-worker",
     ]
-    assert all(each["events"] >= 80 for each in found["rounds"])
+    assert all(round_report["events"] >= 80 for round_report in report["rounds"])
     assert site.listed("alarms", connector=plan.CONNECTOR, state="1,2,3") == []
     site.good("canopsis", "status")
 

@@ -100,9 +100,9 @@ def test_an_unknown_service_is_a_usage_error_that_lists_the_valid_ones(site):
 
 def test_status_json_includes_the_engines_and_the_web_server(site):
     site.ready()
-    found = site.good_json("canopsis", "status", "--json")
-    assert json.dumps(found).count("engine") > 0
-    assert "webserver" in json.dumps(found)
+    status = site.good_json("canopsis", "status", "--json")
+    assert json.dumps(status).count("engine") > 0
+    assert "webserver" in json.dumps(status)
     # A process counts as down after ten seconds without a heartbeat, which a busy disk can cause.
     eventually(lambda: site.command("canopsis", "status").code == 0, 60, "the status is good")
 

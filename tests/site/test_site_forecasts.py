@@ -12,7 +12,7 @@ pytestmark = pytest.mark.long
 
 
 def alarms(site):
-    return [each for each in site.listed("alarms", search="forecast disk") if each["state"]]
+    return [alarm for alarm in site.listed("alarms", search="forecast disk") if alarm["state"]]
 
 
 def test_a_filling_disk_opens_a_forecast_alarm_that_later_clears(site):

@@ -43,8 +43,10 @@ def subscriber(site):
 
 
 def alarms_of(site: LocalSite, resource: str, *options: str) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = site.good_json("canopsis", "alarms", "--json", "--resource", resource, *options)
-    return found
+    listed_alarms: list[dict[str, Any]] = site.good_json(
+        "canopsis", "alarms", "--json", "--resource", resource, *options
+    )
+    return listed_alarms
 
 
 def check(site: LocalSite, resource: str, *plugin: str) -> str:
@@ -60,8 +62,8 @@ def alert_about(subscriber: Subscriber, resource: str) -> dict[str, Any]:
                 return alert
         return None
 
-    found: dict[str, Any] = eventually(wanted, 30, f"an alert about {resource}")
-    return found
+    matching_alert: dict[str, Any] = eventually(wanted, 30, f"an alert about {resource}")
+    return matching_alert
 
 
 def test_a_check_opens_an_alarm_closes_it_and_it_is_resolved(steady, subscriber):
@@ -112,6 +114,6 @@ def test_send_event_takes_flags_json_and_csv(steady):
     steady.good("send-event", "--csv", "-", given=f"{header}\n{','.join(map(str, common.values()))},csv\n")
 
     def resources() -> set[str]:
-        return {each["resource"] for each in steady.listed("events", component=component)}
+        return {event["resource"] for event in steady.listed("events", component=component)}
 
     eventually(lambda: resources() == {"flags", "json", "csv"}, 30, "all three events are stored")

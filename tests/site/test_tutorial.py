@@ -47,7 +47,10 @@ def test_the_tutorial_leads_to_an_acknowledged_page(steady, shell):
     eventually(lambda: "deleting old logs" in shell(history), 90, "the resolved alarm shows the acknowledgement")
 
     def sent_subjects():
-        return [each["subject"] for each in steady.listed("notifications", receiver="tutorial-pager", state="sent")]
+        return [
+            notification["subject"]
+            for notification in steady.listed("notifications", receiver="tutorial-pager", state="sent")
+        ]
 
     eventually(lambda: "Resolved: shop1 disk" in sent_subjects(), 60, "the resolution is delivered")
 

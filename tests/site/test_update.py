@@ -174,8 +174,8 @@ class OldSite(LocalSite):
         expected = (*MOVING, *RECOMPUTED, *regrouped_fields(self.documents))
 
         def missing():
-            found = lost(self.documents, self.program.documents())
-            return [each for each in found if not any(name in each for name in expected)]
+            losses = lost(self.documents, self.program.documents())
+            return [loss for loss in losses if not any(name in loss for name in expected)]
 
         # Events of the first release move into the log in the background.
         with suppress(AssertionError):
@@ -276,7 +276,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
         old.screen = old.install("new", *old.given())
     old.assert_intact("updated")
     assert {202} <= set(answered.values()) <= {202, 503}
-    stored = {each["_id"] for each in old.listed("events", connector="sender", limit=1000)}
+    stored = {event["_id"] for event in old.listed("events", connector="sender", limit=1000)}
     assert {name for name, status in answered.items() if status == 202} <= stored
     old.program.log_in("before")
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
@@ -313,7 +313,7 @@ def _check_schema_1(old):
     assert "cannot use ahead" in old.screen
     assert "cannot use ahead" in old.good("canopsis", "status")
     assert "ahead cannot be used: pattern.component" in old.good("canopsis", "rules", "list")
-    assert [each["type"] for each in old.listed("event-filters")] == ["break", "drop", "drop"]
+    assert [rule["type"] for rule in old.listed("event-filters")] == ["break", "drop", "drop"]
     old.program.call("DELETE", "event-filters/ahead")
     assert old.one("status")["problems"] == []
     old.good("canopsis", "user", "ensure", "ops/ann", "--role", "operator")

@@ -74,5 +74,5 @@ class Clocked:
         """Return the ``data`` of a request that must succeed."""
         response = self.call(method, path, body, role)
         assert response.status < 300, response.data
-        found: list[Any] = response.json["data"]
-        return found
+        documents: list[Any] = response.json["data"]
+        return documents

@@ -148,7 +148,7 @@ def write_client_conf(web: Web, role: str = "admin"):
 
 def export(web: Web, *, secrets: bool = False, **query: object) -> str:
     """Return the export as one text."""
-    return "".join(each["content"] for each in config_client.export(api_of(web), query, secrets=secrets))
+    return "".join(file["content"] for file in config_client.export(api_of(web), query, secrets=secrets))
 
 
 def send(web: Web, verb: str, given: str | list[dict[str, Any]], role: str = "admin", **options: object) -> Plan:

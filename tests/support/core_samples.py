@@ -21,7 +21,7 @@ NOW = 1_700_000_000.0
 
 RULES = LifecycleRules(resolve_delay=60, cancel_resolve_delay=3600)
 
-TYPES: tuple[type[Event], ...] = tuple(each.struct for each in EVENT_TYPES.values())
+TYPES: tuple[type[Event], ...] = tuple(event_type.struct for event_type in EVENT_TYPES.values())
 
 
 def raw_check(**changes: Any) -> dict[str, Any]:

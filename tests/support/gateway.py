@@ -71,11 +71,13 @@ class Gateway:
         assert "Traceback" not in self.log()
 
     def spooled(self):
-        return [each for file in waiting_files(self.folder / "spool") for each in json.loads(file.path.read_bytes())]
+        return [
+            message for file in waiting_files(self.folder / "spool") for message in json.loads(file.path.read_bytes())
+        ]
 
     def events(self, connector):
         """Return the spooled events of the readers."""
-        events = (each["event"] for each in self.spooled() if each["kind"] == "event")
+        events = (message["event"] for message in self.spooled() if message["kind"] == "event")
         return [event for event in events if event["connector"] == connector]
 
     def log(self):

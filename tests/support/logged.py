@@ -16,14 +16,14 @@ from canopsis.store.mongo.write import apply
 
 def logged(db: Store, **fields: object) -> list[Document]:
     """Return the logged events that match the given fields, oldest first, without the alarms about sources."""
-    found = [
+    events = [
         event_log.show_event(event, group)
         for segment in db[event_log.COLLECTION].find().sort("_id", 1)
         for group in segments.raw_groups(segment)
         for event in segments.events(group)
         if event.author != SOURCE_ALARM_AUTHOR
     ]
-    return [each for each in found if all(each.get(name) == value for name, value in fields.items())]
+    return [event for event in events if all(event.get(name) == value for name, value in fields.items())]
 
 
 def log(db: Store, events: Sequence[Event], received: float):

@@ -33,7 +33,7 @@ class IcingaTool:
         self.icinga.act("schedule-downtime", "db1", "", author="bob", comment="mine", start_time=start, end_time=stop)
 
     def downtime_ends(self):
-        return {each["end_time"] for each in self._all("downtimes")}
+        return {downtime["end_time"] for downtime in self._all("downtimes")}
 
 
 class NagiosTool:
@@ -88,4 +88,4 @@ class ZabbixTool:
         self.zabbix.call("maintenance.create", {"name": "mine", "hosts": hosts} | times)
 
     def downtime_ends(self):
-        return {int(each["active_till"]) for each in self.zabbix.call("maintenance.get", {})}
+        return {int(maintenance["active_till"]) for maintenance in self.zabbix.call("maintenance.get", {})}

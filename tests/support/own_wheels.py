@@ -16,10 +16,10 @@ def make_wheel(folder: Path, name: str, version: str, code: str = "", *, needs: 
         f"{info}/WHEEL": "Wheel-Version: 1.0\nGenerator: by hand\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
         f"{info}/entry_points.txt": points,
     }
-    files[f"{info}/RECORD"] = "".join(f"{each},,\n" for each in (*files, f"{info}/RECORD"))
+    files[f"{info}/RECORD"] = "".join(f"{member_name},,\n" for member_name in (*files, f"{info}/RECORD"))
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"{name}-{version}-py3-none-any.whl"
     with zipfile.ZipFile(path, "w") as archive:
-        for each, content in files.items():
-            archive.writestr(each, content)
+        for member_name, content in files.items():
+            archive.writestr(member_name, content)
     return path

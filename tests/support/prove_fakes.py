@@ -74,11 +74,11 @@ class FakeSite:
             return ApiResponse(200, "OK", json.dumps({"data": self.data(method, path, query=query)}).encode())
         assert method == "POST"
         assert body is not None
-        found = json.loads(body)
+        payload = json.loads(body)
         if path == "/api/v1/alarms/actions":
-            return self._act(found)
+            return self._act(payload)
         assert path == "/api/v1/events"
-        events = found if isinstance(found, list) else [found]
+        events = payload if isinstance(payload, list) else [payload]
         with self.lock:
             self.posts.append(events)
             answer = self.answers.pop(0) if self.answers else None
@@ -107,11 +107,11 @@ class FakeSite:
 
     def now(self) -> float:
         """Return a time not before that of any event."""
-        return max([NOW, *(each["timestamp"] for logged in self.log.values() for each in logged)])
+        return max([NOW, *(event["timestamp"] for logged in self.log.values() for event in logged)])
 
     def _take(self, events: Sequence[Event]):
-        for each in events:
-            self._note(entity_of(each), each)
+        for event in events:
+            self._note(entity_of(event), event)
 
     def _note(self, name: str, event: Event):
         ids = tuple(f"{name}#{number}" for number in range(40))
@@ -126,14 +126,14 @@ class FakeSite:
         assert method == "GET"
         given = query or {}
         if path == "/api/v1/events":
-            logged = [{**each, "_id": each["event_id"]} for each in self.log.get(given["entity_id"], [])]
+            logged = [{**event, "_id": event["event_id"]} for event in self.log.get(given["entity_id"], [])]
             return _page(self.spoil_log(logged), given)
         if path.startswith("/api/v1/alarms/actions/"):
             return [self.tasks[path.rpartition("/")[2]]]
         if path == "/api/v1/alarms":
             name = given["entity_id"]
-            found = [f"{name}#{number}" for number in range(len(self._shown(name).alarms))]
-            return _page([{"_id": each} for each in (found if "show" in given else found[-1:])], given)
+            alarm_ids = [f"{name}#{number}" for number in range(len(self._shown(name).alarms))]
+            return _page([{"_id": alarm_id} for alarm_id in (alarm_ids if "show" in given else alarm_ids[-1:])], given)
         name, _, number = unquote(path.removeprefix("/api/v1/alarms/")).rpartition("#")
         return [document(self._shown(name).alarms[int(number)]) | {"_id": f"{name}#{number}"}]
 
@@ -148,9 +148,9 @@ def _page(items: list[Any], query: Mapping[str, Any]) -> list[Any]:
 
 def document(alarm: Alarm) -> dict[str, Any]:
     """Return the alarm as the API shows it."""
-    found = {each.name: _plain(getattr(alarm, each.name)) for each in fields(alarm)}
-    found["state_lock"], found["events_count"] = found.pop("lock"), alarm.count.most
-    return found | {name: [_plain(each) for each in getattr(alarm, name)] for name in ("tickets", "steps")}
+    alarm_fields = {alarm_field.name: _plain(getattr(alarm, alarm_field.name)) for alarm_field in fields(alarm)}
+    alarm_fields["state_lock"], alarm_fields["events_count"] = alarm_fields.pop("lock"), alarm.count.most
+    return alarm_fields | {name: [_plain(entry) for entry in getattr(alarm, name)] for name in ("tickets", "steps")}
 
 
 def _plain(value: Any) -> Any:

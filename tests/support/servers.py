@@ -85,8 +85,8 @@ def locate(package: str, *patterns: str) -> Path:
     prefix = os.environ.get(VARIABLE, "")
     root = Path(prefix, "opt", package, "current") if prefix else None
     for pattern in patterns if root is not None else ():
-        for found in sorted(root.resolve().glob(pattern)):
-            return found
+        for path in sorted(root.resolve().glob(pattern)):
+            return path
     where = root or f"${VARIABLE} (not set)"
     raise MissingServerError(
         f"no {patterns[0]} in {where}: `./build-install.sh install {package} --prefix DIR` and set {VARIABLE}=DIR, "
@@ -197,8 +197,8 @@ class Server:
     def start(self):
         """Start the server and wait until it answers."""
         self.launch()
-        found = wait.until(lambda: "ended" if self.has_ended() else self.is_responding() and "answers", START_SECONDS)
-        if found != "answers":
+        outcome = wait.until(lambda: "ended" if self.has_ended() else self.is_responding() and "answers", START_SECONDS)
+        if outcome != "answers":
             tail = (self.folder / "output.log").read_text(errors="replace")[-2000:]
             raise AssertionError(f"{self.folder.name} does not answer; its output ends in:\n{tail}")
 
@@ -446,7 +446,9 @@ def replica_set(folder: Path) -> Iterator[list[Member]]:
     """Run a replica set of three voting members. The first is always the primary."""
     with ExitStack() as stack:
         members = [stack.enter_context(Member(folder / f"member{n}", cache_gb=0.25).running()) for n in range(3)]
-        listed = [{"_id": n, "host": f"{HOST}:{each.port}", "priority": int(n == 0)} for n, each in enumerate(members)]
+        listed = [
+            {"_id": n, "host": f"{HOST}:{member.port}", "priority": int(n == 0)} for n, member in enumerate(members)
+        ]
         admin = stack.enter_context(members[0].client()).admin
         admin.command("replSetInitiate", {"_id": "canopsis", "members": listed})
 
@@ -515,12 +517,12 @@ def with_long_timeout(settings: StoreSettings) -> StoreSettings:
 
 def session_pids(leader: int) -> list[int]:
     """Return the live processes in the session of ``leader``."""
-    found = []
+    pids = []
     for entry in Path("/proc").glob("[0-9]*/stat"):
         try:
             fields = entry.read_text().rpartition(")")[2].split()
         except OSError:
             continue
         if int(fields[3]) == leader and fields[0] != "Z":
-            found.append(int(entry.parent.name))
-    return found
+            pids.append(int(entry.parent.name))
+    return pids

@@ -45,10 +45,10 @@ def demand(is_good: object, status: int, content: object):
 def json_of(request: Request, schema: dict[str, Any], status: int = 400, method: str = "POST") -> Any:
     demand(request.method == method, 405, f"{method} only")
     demand(request.headers.get_content_type() == "application/json", 415, "JSON only")
-    found = json.loads(request.body)
-    for error in jsonschema.Draft202012Validator(schema).iter_errors(found):
+    body = json.loads(request.body)
+    for error in jsonschema.Draft202012Validator(schema).iter_errors(body):
         raise ScriptedResponse(status, f"invalid_payload: {error.json_path}: {error.message[-200:]}")
-    return found
+    return body
 
 
 def fields(required: dict[str, Any], **optional: Any) -> dict[str, Any]:
@@ -156,13 +156,13 @@ class Slack(Service):
         schema = fields({"text": text(40_000)}, blocks=list_of({"anyOf": [*self.BLOCKS]}, 50), unfurl_links=FLAG)
         post = json_of(request, schema)
         texts = [block["text"]["text"] for block in post["blocks"] if "text" in block]
-        texts += [each["text"] for block in post["blocks"] for each in block.get("fields", ())]
+        texts += [block_field["text"] for block in post["blocks"] for block_field in block.get("fields", ())]
         buttons = [element for block in post["blocks"] for element in block.get("elements", ())]
         self.buttons = {button["text"]["text"]: button["url"] for button in buttons}
         self.links += self.buttons.values()
-        for each in (post["text"], *texts):
-            self.mentions += re.findall(r"<([!@][^>]*)>", each)
-            self.links += map(html.unescape, re.findall(r"<(http[^|>]*)", each))
+        for posted_text in (post["text"], *texts):
+            self.mentions += re.findall(r"<([!@][^>]*)>", posted_text)
+            self.links += map(html.unescape, re.findall(r"<(http[^|>]*)", posted_text))
         self.seen += map(html.unescape, texts)
         return ScriptedResponse(200, "ok")
 
@@ -245,12 +245,16 @@ class Telegram(Service):
         self.demand(all("." in urlsplit(url).netloc for url in buttons.values()), 400, "BUTTON_URL_INVALID")
         # Telegram replaces control characters with spaces. The XML parser would reject them.
         tree = ElementTree.fromstring("<all>{}</all>".format(re.sub(r"[\0-\x08]", " ", sent["text"])))  # noqa: S314
-        self.demand(all(each.tag in ("b", "pre", "a") and not len(each) for each in tree), 400, "can't parse entities")
+        self.demand(
+            all(element.tag in ("b", "pre", "a") and not len(element) for element in tree), 400, "can't parse entities"
+        )
         self.demand(0 < units("".join(tree.itertext())) <= 4096, 400, "Bad Request: message is too long")
         self.seen.append("".join(tree.itertext()))
         self.buttons = buttons
         self.links += buttons.values()
-        outside_code = [each.text for each in tree if each.tag != "pre"] + [each.tail or "" for each in tree]
+        outside_code = [element.text for element in tree if element.tag != "pre"] + [
+            element.tail or "" for element in tree
+        ]
         self.mentions += re.findall(r"@\w+", " ".join(outside_code))
         return ScriptedResponse(200, {"ok": True, "result": {"message_id": len(self.seen), "text": self.seen[-1]}})
 
@@ -345,17 +349,17 @@ class Jsm(Pager):
         demand(request.headers["Authorization"] == f"GenieKey {KEY}", 401, {"message": "Could not authenticate"})
         if (request.method, request.path) == ("GET", "/v2/alerts/requests/43a29c5c"):
             return ScriptedResponse(200, {"data": {"success": True, "status": "Created alert"}})
-        if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|unacknowledge|close)", request.path):
+        if match := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|unacknowledge|close)", request.path):
             json_of(request, fields({}, source=text(100), note=text(25_000)), 422)
             # Otherwise JSM accepts the request, and then looks up the alert by id.
-            if request.query == {"identifierType": "alias"} and found[2] == "unacknowledge":
-                self.unacknowledge(found[1])
+            if request.query == {"identifierType": "alias"} and match[2] == "unacknowledge":
+                self.unacknowledge(match[1])
             elif request.query == {"identifierType": "alias"}:
-                self.act(found[1], {"acknowledge": "acknowledged", "close": "closed"}[found[2]])
-        elif found := re.fullmatch(r"/v2/alerts/([^/]+)/priority", request.path):
+                self.act(match[1], {"acknowledge": "acknowledged", "close": "closed"}[match[2]])
+        elif match := re.fullmatch(r"/v2/alerts/([^/]+)/priority", request.path):
             change = json_of(request, fields({"priority": self.ALERT["properties"]["priority"]}), 422, "PUT")
             if request.query == {"identifierType": "alias"}:
-                self.set_urgency(found[1], change["priority"])
+                self.set_urgency(match[1], change["priority"])
         else:
             demand(request.path == "/v2/alerts", 404, {"message": "No handler found"})
             alert = json_of(request, self.ALERT, 422)

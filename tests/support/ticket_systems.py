@@ -54,9 +54,9 @@ class TicketSystem(Service):
         return answer
 
     def numbered(self, number: str, missing: object) -> StoredTicket:
-        found = [ticket for ticket in self.tickets if ticket.number == number]
-        demand(found, 404, missing)
-        return found[0]
+        matches = [ticket for ticket in self.tickets if ticket.number == number]
+        demand(matches, 404, missing)
+        return matches[0]
 
 
 def _refusal(**errors: str) -> dict[str, Any]:
@@ -122,15 +122,15 @@ class JiraCloud(TicketSystem):
 
     def read(self, rich: Any) -> str:
         demand(len(json.dumps(rich, ensure_ascii=False)) <= 32_767, 400, {"errorMessages": ["CONTENT_LIMIT_EXCEEDED"]})
-        words = [each for block in rich["content"] for each in block["content"]]
+        words = [node for block in rich["content"] for node in block["content"]]
         self.links += [mark["attrs"]["href"] for word in words for mark in word.get("marks", ())]
         return "\n".join(word["text"] for word in words)
 
     def _found(self, asked: dict[str, Any]) -> ScriptedResponse:
         label = re.fullmatch(r'labels = "([^"\s]+)"( ORDER BY \w+ ASC)?', asked["jql"])
         demand(label, 400, {"errorMessages": ["Error in the JQL Query"]})
-        found = [{"id": "1", "key": ticket.number} for ticket in self.tickets if label[1] in ticket.fields["labels"]]
-        return ScriptedResponse(200, {"issues": found})
+        issues = [{"id": "1", "key": ticket.number} for ticket in self.tickets if label[1] in ticket.fields["labels"]]
+        return ScriptedResponse(200, {"issues": issues})
 
     def _create(self, given: dict[str, Any], request: Request) -> ScriptedResponse:
         named = fields({"name": text()})
@@ -146,16 +146,16 @@ class JiraCloud(TicketSystem):
     def _offered(self, request: Request) -> ScriptedResponse:
         language = request.headers["X-Force-Accept-Language"] == "true" and request.headers["Accept-Language"]
         shown = {} if language == "en" else self.translations
-        found = []
+        transitions = []
         for number, (name, (status, resolutions)) in enumerate(self.workflow.items()):
             allowed = [{"id": str(index), "name": shown.get(value, value)} for index, value in enumerate(resolutions)]
             resolution = {"required": True, "allowedValues": allowed}
             screen = {"fields": {"resolution": resolution} if resolutions else {}}
             expanded = screen if request.query.get("expand") == "transitions.fields" else {}
-            found.append(
+            transitions.append(
                 {"id": str(number), "name": shown.get(name, name), "to": _status(shown.get(status, status))} | expanded
             )
-        return ScriptedResponse(200, {"transitions": found})
+        return ScriptedResponse(200, {"transitions": transitions})
 
     def _move(self, issue: StoredTicket, request: Request) -> ScriptedResponse:
         given = json_of(request, fields({"transition": fields({"id": text()})}, fields={"type": "object"}))
@@ -266,8 +266,8 @@ class ServiceNow(TicketSystem):
             incident = StoredTicket(f"INC{len(self.tickets) + 1:07}", title, given | {"state": "1"}, [seen])
             return self.made(incident, ScriptedResponse(201, {"result": self._row(incident, request)}))
         name, _, value = request.query["sysparm_query"].partition("=")
-        found = [ticket for ticket in self.tickets if name in self.locked or ticket.fields.get(name) == value]
-        return ScriptedResponse(200, {"result": [self._row(each, request) for each in found]})
+        matches = [ticket for ticket in self.tickets if name in self.locked or ticket.fields.get(name) == value]
+        return ScriptedResponse(200, {"result": [self._row(ticket, request) for ticket in matches]})
 
     def _row(self, incident: StoredTicket, request: Request) -> dict[str, str]:
         state = "6" if incident.end else "1"
@@ -300,7 +300,7 @@ class TicketHook(TicketSystem):
         demand(request.path == f"/hooks/{KEY}", 404, "no such hook")
         given = json_of(request, {"required": ["action", "mark", "ticket", "subject", "text", "link", "alarm"]})
         self.links.append(given["link"])
-        known = [each for each in self.tickets if each.fields["mark"] == given["mark"]]
+        known = [ticket for ticket in self.tickets if ticket.fields["mark"] == given["mark"]]
         if given["action"] == "open":
             demand(request.headers["Idempotency-Key"] == given["mark"], 400, "repeats must have one key")
             ticket = (

@@ -24,7 +24,7 @@ class TrueTimeline:
     blind: list[range] = field(default_factory=list)
 
     def is_down(self, name, second):
-        return any(second in seconds for each, seconds in self.outages if each in (name, host_of(name)))
+        return any(second in seconds for entity, seconds in self.outages if entity in (name, host_of(name)))
 
     def category(self, service, second):
         planned = {name for name, seconds in self.windows if second in seconds}
@@ -44,7 +44,7 @@ class TrueTimeline:
             (second, true, category)
             for second, category in counted.items()
             if category != (true := self.category(service, second))
-            and not (category == "no_data" and any(second in each for each in self.blind))
+            and not (category == "no_data" and any(second in period for period in self.blind))
         ]
 
 

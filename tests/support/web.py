@@ -190,11 +190,11 @@ class Web:
         try:
             connection.request(method, path, data, sent)
             response = connection.getresponse()
-            found = WebResponse(response.status, dict(response.getheaders()), response.read())
+            web_response = WebResponse(response.status, dict(response.getheaders()), response.read())
         finally:
             connection.close()
-        assert violations(method, path, found) == []
-        return found
+        assert violations(method, path, web_response) == []
+        return web_response
 
     def get(self, path: str, role: str | None = "reader") -> WebResponse:
         return self.call("GET", path, role)
@@ -335,11 +335,11 @@ class Tap:
         """Consume all messages, and return them as kombu objects."""
         connection = self._connect()
         channel = connection.channel()
-        found = []
+        messages = []
         while (message := channel.basic_get(TAP, no_ack=True)) is not None:
-            found.append(channel.message_to_python(message))
+            messages.append(channel.message_to_python(message))
         connection.close()
-        return found
+        return messages
 
     def messages(self) -> list[tuple[str, bytes]]:
         """Consume all messages, and return the routing key and body of each."""
@@ -347,11 +347,11 @@ class Tap:
 
     def events(self) -> list[dict[str, Any]]:
         """Consume all messages, and return their events."""
-        found: list[dict[str, Any]] = []
+        published_events: list[dict[str, Any]] = []
         for _, body in self.messages():
             decoded = json.loads(body)
-            found += decoded if isinstance(decoded, list) else [decoded]
-        return found
+            published_events += decoded if isinstance(decoded, list) else [decoded]
+        return published_events
 
     def _connect(self) -> Connection:
         return connect(self._broker.settings(), "tap of the test")

@@ -64,7 +64,7 @@ class Zabbix:
         return self.token
 
     def add_host(self):
-        self.call("host.delete", [each["hostid"] for each in self.call("host.get", {"output": ["hostid"]})])
+        self.call("host.delete", [host["hostid"] for host in self.call("host.get", {"output": ["hostid"]})])
         [host] = self.call("host.create", {"host": "db1", "groups": [{"groupid": "2"}]})["hostids"]
         self.call("item.create", {"hostid": host, "name": "Disk", "key_": "disk", "type": 2, "value_type": 3})
         self.call("trigger.create", {"description": "Disk usage", "expression": "last(/db1/disk)>0", "priority": 4})

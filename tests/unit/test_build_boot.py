@@ -61,9 +61,9 @@ class Boot:
     def systemctl_calls(self) -> list[str]:
         """Return the systemctl commands since the last call."""
         path = self.folder / "asked"
-        found = path.read_text().splitlines() if path.exists() else []
+        calls = path.read_text().splitlines() if path.exists() else []
         path.unlink(missing_ok=True)
-        return found
+        return calls
 
     def unit(self, name: str = "canopsis.service") -> Path:
         return self.folder / "units" / name

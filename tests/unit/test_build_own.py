@@ -105,13 +105,13 @@ def test_uninstallable_wheel_is_reported_in_one_line(prefix, make, why):
 
 
 def test_changing_the_wheels_changes_the_environment_recipe(prefix):
-    found = [recipe(prefix)]
+    recipes = [recipe(prefix)]
     for code in ("X = 1", "X = 2"):
         wheel = make_wheel(prefix / "etc/packages", "ours", "1.0", code)
-        found += [recipe(prefix)]
-    assert len(set(found)) == 3
+        recipes += [recipe(prefix)]
+    assert len(set(recipes)) == 3
     wheel.unlink()
-    assert recipe(prefix) == found[0]
+    assert recipe(prefix) == recipes[0]
 
 
 @pytest.mark.parametrize("name", ["ours-1.0.tar.gz", "ours.whl/"])

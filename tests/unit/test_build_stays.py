@@ -81,6 +81,6 @@ def test_mongodb_upgrade_check_uses_the_version_of_the_data_files(tmp_path, seri
     (tmp_path / "var/lib/packages/mongodb.info").write_text("version 6.0.5-abc\n")
     (tmp_path / "etc/mongodb.conf").write_text(f"storage:\n  dbPath: {tmp_path}/disk\n")
     (tmp_path / "disk/WiredTiger.turtle").write_text(f"major={engine},minor=0\n")
-    blocks = (bson.encode({"_id": "featureCompatibilityVersion", "version": each}) for each in series)
+    blocks = (bson.encode({"_id": "featureCompatibilityVersion", "version": version}) for version in series)
     (tmp_path / "disk/collection-0-1.wt").write_bytes(b"\xff".join(blocks))
     assert_upgrade_outcome(tmp_path, "mongodb", "8.0.23", outcome)

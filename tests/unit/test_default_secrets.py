@@ -62,8 +62,8 @@ def _entries(node: object) -> Iterator[tuple[str, object]]:
             yield str(key), value
             yield from _entries(value)
     elif isinstance(node, list):
-        for each in node:
-            yield from _entries(each)
+        for child in node:
+            yield from _entries(child)
 
 
 def _is_literal(value: object) -> bool:

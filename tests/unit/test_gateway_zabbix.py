@@ -19,4 +19,4 @@ def test_a_slow_poll_lengthens_the_next_pause_up_to_a_minute(monkeypatch, settin
     monkeypatch.setattr(zabbix, "time", clock)
     monkeypatch.setattr(zabbix, "poll", poll)
     zabbix.read("z1", ZabbixReaderSettings(url="https://zabbix1", token="t", **settings), session)
-    assert [each.args[0] for each in session.stop.wait.call_args_list] == pytest.approx(pauses)
+    assert [call.args[0] for call in session.stop.wait.call_args_list] == pytest.approx(pauses)

@@ -16,7 +16,9 @@ def test_old_module_path_imports_with_a_deprecation_warning():
         with pytest.warns(DeprecationWarning, match=f"import {new}$") as warned:
             __import__(old)
         assert (module.__spec__.name, warned[0].filename) == (new, __file__)
-        for name in (each for each in vars(module) if each[0] != "_" and each not in RENAMED.get(old, ())):
+        for name in (
+            attribute for attribute in vars(module) if attribute[0] != "_" and attribute not in RENAMED.get(old, ())
+        ):
             assert getattr(sys.modules[old], name) is getattr(module, name)
 
 

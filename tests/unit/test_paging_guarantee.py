@@ -80,9 +80,11 @@ def received_of(messages) -> list[Received]:
     delivered = sorted((message for message in messages if message.delivered < inf), key=lambda each: each.delivered)
     return [
         Received(
-            int(each.delivered - START) // MINUTE, each.destination, each.subject.partition(f": {each.entity} is ")[0]
+            int(message.delivered - START) // MINUTE,
+            message.destination,
+            message.subject.partition(f": {message.entity} is ")[0],
         )
-        for each in delivered
+        for message in delivered
     ]
 
 
@@ -208,7 +210,7 @@ class TestBusinessServices:
     def test_the_team_of_the_business_services_is_paged_once(self, acknowledged_at):
         ack, site = Act(acknowledged_at, "db/sql", "ack"), self.site(Rule("teams", ("alarm:team",)))
         received = pages(*self.FAILURE, ack, *self.RECOVERY, **site)
-        assert [each for each in received if each.destination == ALICE] == [(0, ALICE, self.SUBJECT)]
+        assert [message for message in received if message.destination == ALICE] == [(0, ALICE, self.SUBJECT)]
 
     def test_a_window_on_a_member_does_not_mute_an_alarm_that_the_business_service_raises(self):
         received = pages(Window(-1, 2 * HOUR, "db"), *self.FAILURE, *self.RECOVERY, **self.site())
@@ -221,8 +223,11 @@ class TestBusinessServices:
     def test_a_member_that_returns_at_once_is_neither_delayed_nor_paged_again(self):
         loop = [*crash_loop("db/sql", down=10 * MINUTE, up=30, times=2)]
         site = self.site(Rule("teams", ("alarm:team",), states=(CRITICAL,)))
-        received = play(*loop, *(replace(each, entity="shop") for each in loop), delays={"sql": 2 * MINUTE}, **site)
-        assert [each.minute for each in received if each.destination == "dave-phone"] == [2, 21]  # Its resolution.
+        received = play(*loop, *(replace(report, entity="shop") for report in loop), delays={"sql": 2 * MINUTE}, **site)
+        assert [message.minute for message in received if message.destination == "dave-phone"] == [
+            2,
+            21,
+        ]  # Its resolution.
 
 
 class TestClocks:
@@ -251,7 +256,7 @@ class TestClocks:
     def test_the_wait_for_a_cause_ends_before_the_hours_of_the_rule_do(self):
         rule = replace(ON_CALL, after=2 * MINUTE, hours=(8 * HOUR, START + 3 * MINUTE))
         received = pages(Report(0, "db/sql", CRITICAL), Report(100, "db", CRITICAL), rules=(rule,))
-        assert [each.destination for each in received] == [ALICE]
+        assert [message.destination for message in received] == [ALICE]
 
     def test_a_crash_loop_that_stays_down_uses_the_fallback_after_a_failed_reminder(self):
         loop = (
@@ -265,7 +270,9 @@ class TestClocks:
     def test_repeated_short_failures_are_paged_once_they_add_up_to_the_rule_delay(self):
         received = play(*crash_loop("db/sql", down=110, up=70, times=30), rules=(replace(ON_CALL, after=2 * MINUTE),))
         assert received[0] == (3, ALICE, "CRITICAL db sql")
-        assert [each.subject for each in received if each.subject.startswith("Resolved")] == ["Resolved: db sql"]
+        assert [message.subject for message in received if message.subject.startswith("Resolved")] == [
+            "Resolved: db sql"
+        ]
 
     def test_repeated_failures_escalate_even_if_each_is_shorter_than_the_escalation_delay(self):
         received = pages(*crash_loop("db/sql", down=10 * MINUTE, up=90, times=5), rules=(THEN_BOSS,))
@@ -306,19 +313,19 @@ class TestNewEvidence:
     def test_cancelling_a_cause_mutes_its_group_until_a_follower_gets_worse(self):
         storm = (Report(0, "sw", CRITICAL), Report(1, "web", CRITICAL), Report(1, "db", WARNING))
         received = pages(*storm, Act(MINUTE, "sw", "cancel"), Report(20 * MINUTE, "db", CRITICAL))
-        assert [each.minute for each in received[:2]] == [0, 20]
+        assert [message.minute for message in received[:2]] == [0, 20]
 
     @pytest.mark.parametrize(("fails_at", "paged_at"), [(1, [0, 25]), (15 * MINUTE, [0, 15, 25, 30])])
     def test_the_end_of_a_snooze_pages_only_for_followers_that_it_alone_muted(self, fails_at, paged_at):
         mutes = (Act(MINUTE, "sw", "ack"), Act(20 * MINUTE, "sw", "snooze", duration=10 * MINUTE))
         never_muted = Report(25 * MINUTE, "web", CRITICAL)
         received = pages(Report(0, "sw", CRITICAL), Report(fails_at, "db", CRITICAL), *mutes, never_muted)
-        assert [each.minute for each in received if each.destination == ALICE] == paged_at
+        assert [message.minute for message in received if message.destination == ALICE] == paged_at
 
     def test_the_timeout_of_a_rule_for_followers_ends_the_acknowledgement_of_their_cause(self):
         rule = replace(ON_CALL, team="dba", ack_timeout=20 * MINUTE)
         received = pages(Report(0, "sw", CRITICAL), Report(1, "db", CRITICAL), Act(MINUTE, "sw", "ack"), rules=(rule,))
-        assert [each.minute for each in received[:2]] == [0, 21]
+        assert [message.minute for message in received[:2]] == [0, 21]
 
     @pytest.mark.parametrize("states", [(), (CRITICAL,)])
     @pytest.mark.parametrize("key", ["", "disk"])
@@ -336,7 +343,7 @@ class TestPastProblems:
     def test_a_later_window_on_the_cause_does_not_swallow_the_report(self):
         reports = [Report(at, name, state) for at, state in ((0, CRITICAL), (600, OK)) for name in ("sw", "db")]
         window, rule = Window(630, 2 * HOUR, "sw", host_only=True), replace(ON_CALL, team="dba")
-        assert [each[:2] for each in play(Restart(-1, HOUR), *reports, window, rules=(rule,))] == [(60, ALICE)]
+        assert [message[:2] for message in play(Restart(-1, HOUR), *reports, window, rules=(rule,))] == [(60, ALICE)]
 
     def test_a_problem_that_began_and_ended_while_the_sender_was_down_is_reported_once(self):
         received = play(Restart(-1, HOUR), Report(0, "db/sql", CRITICAL), Report(50 * MINUTE, "db/sql", OK))
@@ -345,11 +352,11 @@ class TestPastProblems:
     def test_page_delayed_past_recovery_becomes_one_past_tense_message(self):
         outage = Outage(-1, 100, ALICE, rejects=False)
         received = play(outage, Report(0, "db/sql", CRITICAL), Report(20, "db/sql", OK), rules=(THEN_BOSS,))
-        assert [each[1:] for each in received] == [(ALICE, "Was CRITICAL for 20s: db sql")]
+        assert [message[1:] for message in received] == [(ALICE, "Was CRITICAL for 20s: db sql")]
 
     def test_storm_that_ended_during_sender_downtime_sends_one_message(self):
         reports = [Report(at, name, state) for at, state in ((0, CRITICAL), (600, OK)) for name in ("sw", "db", "web")]
-        assert [each[:2] for each in play(Restart(-1, HOUR), *reports)] == [(60, ALICE)]
+        assert [message[:2] for message in play(Restart(-1, HOUR), *reports)] == [(60, ALICE)]
 
 
 def test_an_alarm_keeps_its_escalation_time_when_it_joins_another_group():
@@ -362,7 +369,7 @@ def test_an_alarm_keeps_its_escalation_time_when_it_joins_another_group():
         Act(13 * MINUTE, "db", "ack"),
         rules=(THEN_BOSS,),
     )
-    assert [each.minute for each in received if each.destination == BOSS] == [15]
+    assert [message.minute for message in received if message.destination == BOSS] == [15]
 
 
 def test_days_with_absences_and_failing_templates_keep_the_guarantee():

@@ -48,7 +48,7 @@ class TestLadder:
 
     def test_an_acknowledgement_prevents_the_call_and_updates_use_only_the_channels_that_were_paged(self):
         received = play(*FAILURE, Act(3 * MINUTE, "db", "ack"), **WITH_LADDER)
-        assert [each[:2] for each in received] == [(0, MAIL), (2, SMS), (61, MAIL), (61, SMS)]
+        assert [message[:2] for message in received] == [(0, MAIL), (2, SMS), (61, MAIL), (61, SMS)]
 
     @pytest.mark.parametrize(("rejects", "minute"), [(True, 0), (False, 1)])
     def test_a_failed_channel_brings_the_next_forward(self, rejects, minute):
@@ -150,13 +150,13 @@ def test_the_oracle_finds_a_page_that_was_lost_or_changed(channel, change, viola
     observations = simulate(day)
     index = [message.destination for message in observations.messages].index(channel)
     observations.messages[index : index + 1] = [replace(observations.messages[index], **change)] if change else []
-    assert violation in {each.kind for each in check_day(day, observations)}
+    assert violation in {reported_violation.kind for reported_violation in check_day(day, observations)}
 
 
 def test_the_oracle_finds_an_acknowledgement_that_did_not_expire():
     day = Day(0, SITE, (Report(START, "db", CRITICAL), Act(START + MINUTE, "db", "ack")))
     expiring = replace(day, site=replace(SITE, rules=TestExpiry.RULES))
-    assert "silence" in {each.kind for each in check_day(expiring, simulate(day))}
+    assert "silence" in {reported_violation.kind for reported_violation in check_day(expiring, simulate(day))}
 
 
 @pytest.mark.full

@@ -66,28 +66,28 @@ def test_there_are_no_import_cycles():
 
 def test_broad_except_is_used_only_in_the_runtime_package():
     broad = re.compile(r"^\s*except\s*(\(?(Base)?Exception\)?( as \w+)?)?:", re.MULTILINE)
-    found = [shown(path) for path in files("*.py", folders=CODE) if broad.search(path.read_text())]
-    assert {name.startswith("canopsis/runtime/") for name in found} == {True}, found
+    paths = [shown(path) for path in files("*.py", folders=CODE) if broad.search(path.read_text())]
+    assert {name.startswith("canopsis/runtime/") for name in paths} == {True}, paths
 
 
 def test_code_has_no_unfinished_work_markers():
-    found = [
+    violations = [
         shown(path, number)
         for path in files("*.py", "*.yml", "*.sh", "control", "*.j2")
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if UNDONE.search(line)
     ]
-    assert found == []
+    assert violations == []
 
 
 def test_no_error_is_swallowed_in_the_roles():
-    found = [
+    violations = [
         shown(path, number)
         for path in files("*.yml", folders=("roles", "playbooks"))
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if SWALLOWED.search(line)
     ]
-    assert found == []
+    assert violations == []
 
 
 def test_every_role_has_argument_specs_and_a_readme():
@@ -146,8 +146,8 @@ def test_the_nightly_workflow_runs_every_stage():
 def pins(name: str) -> dict[str, str]:
     """Return the versions in a requirements file, by normalised name."""
     lines = (ROOT / "requirements" / name).read_text().splitlines()
-    found = [match for line in lines if (match := PIN.match(line))]
-    return {re.sub(r"[-_.]+", "-", match[1]).lower(): match[2] for match in found}
+    matches = [match for line in lines if (match := PIN.match(line))]
+    return {re.sub(r"[-_.]+", "-", match[1]).lower(): match[2] for match in matches}
 
 
 @pytest.mark.parametrize("name", ["runtime.txt", "deploy.txt", "apprise.txt", "runner.txt"])
@@ -179,7 +179,7 @@ def test_the_metadata_has_ranges_that_contain_the_pins(section, key, name):
     assert requirements
     for requirement in requirements:
         assert pinned[requirement.name.lower()] in requirement.specifier, requirement
-        operators = {each.operator for each in requirement.specifier}
+        operators = {specifier.operator for specifier in requirement.specifier}
         assert operators == ({">="} if requirement.name == "tzdata" else {">=", "<"}), requirement
 
 

@@ -33,8 +33,8 @@ def test_results_of_runs_on_one_clean_commit_are_merged():
 
 @pytest.mark.parametrize(("begun", "ended"), [(DIRTY, DIRTY), (OTHER, OTHER), (CLEAN, DIRTY), (CLEAN, OTHER)])
 def test_another_commit_or_an_uncommitted_change_resets_the_results(begun, ended):
-    found = merge_runs({"commit": "a", "dirty": False, "stages": UNIT}, begun, ended, LINT)
-    assert found == {"commit": begun[0], "dirty": begun != ended or begun[1], "stages": LINT}
+    merged_run = merge_runs({"commit": "a", "dirty": False, "stages": UNIT}, begun, ended, LINT)
+    assert merged_run == {"commit": begun[0], "dirty": begun != ended or begun[1], "stages": LINT}
 
 
 SCRATCH_TESTS = {

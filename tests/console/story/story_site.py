@@ -87,14 +87,14 @@ class StorySite:
 
     def points(self, work: str) -> list[Point]:
         """Return the points that a kind of work has passed."""
-        counts = itertools.pairwise(each[work] for each in (*self._moves, self._passed()))
+        counts = itertools.pairwise(passed[work] for passed in (*self._moves, self._passed()))
         return [(move, place) for move, (before, after) in enumerate(counts) for place in range(after - before)]
 
     def wait_for(self, probe: Callable[[], object]):
         """Wait for a condition. If an engine dies meanwhile, crash the others too."""
 
         def tended() -> object:
-            ends = {name: each.popen.returncode for name, each in self.engines.items() if not each.is_running()}
+            ends = {name: engine.popen.returncode for name, engine in self.engines.items() if not engine.is_running()}
             if ends:
                 if set(ends.values()) != {-signal.SIGKILL}:
                     raise RuntimeError(f"engines have ended by themselves: {ends}")
@@ -104,7 +104,7 @@ class StorySite:
         eventually(tended, TIMEOUT)
 
     def await_events(self, ids: Sequence[str]):
-        self.wait_for(lambda: set(ids) <= {each["_id"] for each in logged(self.site.db)})
+        self.wait_for(lambda: set(ids) <= {event["_id"] for event in logged(self.site.db)})
 
     def come_to_rest(self):
         """Wait until no timer is due, no notification is pending and the queues are empty."""
@@ -145,7 +145,7 @@ class StorySite:
         source = {"connector": "Engine", "connector_name": "story", "event_type": "log"}
         response = self.web.post("/api/v1/events", [source | {"component": name} for name in _markers()])
         assert response.status == 202, response.data
-        return [each["event_id"] for each in response.json["data"]]
+        return [receipt["event_id"] for receipt in response.json["data"]]
 
 
 def _markers() -> Iterator[str]:
@@ -160,10 +160,10 @@ def story_site(folder: Path, pool: ServerPool, start: float, kills: Kills) -> It
     controls = Controls(folder)
     controls.move_to(start)
     with serving(folder, pool, controls.python()) as site:
-        found = StorySite(site, controls, folder, kills)
-        found.start()
+        started_site = StorySite(site, controls, folder, kills)
+        started_site.start()
         try:
-            found.wait_for(lambda: site.web.get("/api/v1/status").json["data"][0]["state"] == "well")
-            yield found
+            started_site.wait_for(lambda: site.web.get("/api/v1/status").json["data"][0]["state"] == "well")
+            yield started_site
         finally:
-            found.kill()
+            started_site.kill()

@@ -72,10 +72,13 @@ class StoryRun:
     def end(self) -> Json:
         """Return all alarms, steps and notifications, in a form that can be compared between runs."""
         assert self._list("dead-letters") == []
-        alarms = [self._list(f"alarms/{each['_id']}")[0] for each in self._list("alarms?show=all&limit=100")]
+        alarms = [self._list(f"alarms/{alarm['_id']}")[0] for alarm in self._list("alarms?show=all&limit=100")]
         return {
             "alarms": {f"{_name(alarm)} {round(alarm['created'])}": _comparable(alarm) for alarm in alarms},
-            "notifications": {f"{_line(each)} {round(each['timestamp'])}": _comparable(each) for each in self._came()},
+            "notifications": {
+                f"{_line(notification)} {round(notification['timestamp'])}": _comparable(notification)
+                for notification in self._came()
+            },
         }
 
     def _poll(self, scene: Scene) -> Iterator[str]:
@@ -103,7 +106,7 @@ class StoryRun:
     def _send(self, source: str, body: object, kind: str = "application/json") -> list[str]:
         response = self.web.call("POST", f"/api/v1/sources/{source}", "operator", body, kind=kind)
         assert response.status in (200, 202), response.data
-        return [each["event_id"] for each in response.json["data"]]
+        return [receipt["event_id"] for receipt in response.json["data"]]
 
     def _list(self, path: str) -> list[Json]:
         response = self.web.get(f"/api/v1/{path}", "admin")
@@ -111,14 +114,16 @@ class StoryRun:
         return response.json["data"]
 
     def _has_the_alarms(self) -> bool:
-        found = [(_name(each), _words(each)) for each in self._list("alarms?limit=100")]
-        assert sorted(found) == sorted(self.shown.items())
+        listed_alarms = [(_name(alarm), _words(alarm)) for alarm in self._list("alarms?limit=100")]
+        assert sorted(listed_alarms) == sorted(self.shown.items())
         return True
 
     def _counting(self) -> dict[str, str]:
         """Return the state of each alarm that needs attention."""
-        found = {name: text.split() for name, text in self.shown.items()}
-        return {name: words[0] for name, words in found.items() if not {"ok", "maintenance", "pending"} & {*words}}
+        words_by_alarm = {name: text.split() for name, text in self.shown.items()}
+        return {
+            name: words[0] for name, words in words_by_alarm.items() if not {"ok", "maintenance", "pending"} & {*words}
+        }
 
     def _with(self, mark: str) -> list[str]:
         return sorted(name for name, text in self.shown.items() if mark in text.split())
@@ -126,7 +131,7 @@ class StoryRun:
     def _check_the_counts(self):
         assert sorted(map(_name, self._list("alarms?unhandled=true"))) == sorted(self._counting())
         assert sorted(map(_name, self._list("alarms?maintenance=true"))) == self._with("maintenance")
-        silent = [f"{each['connector_name']}/{each['connector']} events" for each in self._list("silent-sources")]
+        silent = [f"{source['connector_name']}/{source['connector']} events" for source in self._list("silent-sources")]
         assert silent == self._with("silent")
 
     def _came(self) -> list[Json]:
@@ -140,8 +145,8 @@ class StoryRun:
     def _check_the_notifications(self):
         came = self._came()
         assert sorted(map(_line, came)) == self.told
-        listed = {each["_id"]: each["state"] for each in self._list("notifications?limit=100")}
-        assert listed == {each["notification_id"]: "sent" for each in came}
+        listed = {notification["_id"]: notification["state"] for notification in self._list("notifications?limit=100")}
+        assert listed == {notification["notification_id"]: "sent" for notification in came}
 
     def _shows_the_same(self) -> bool:
         page = self.visitor.page
@@ -178,7 +183,7 @@ def _line(body: Json) -> str:
 def _comparable(value: Any) -> Any:
     """Return ``value`` without what differs between two runs by design, and with times to the second."""
     if isinstance(value, dict):
-        return {name: _comparable(each) for name, each in value.items() if name not in _OF_THE_RUN | _OF_BATCHES}
+        return {name: _comparable(child) for name, child in value.items() if name not in _OF_THE_RUN | _OF_BATCHES}
     if isinstance(value, list):
-        return [_comparable(each) for each in value]
+        return [_comparable(child) for child in value]
     return round(value) if isinstance(value, float) else value

@@ -48,8 +48,8 @@ class Facts:
         self.day, self.site, self.observations = day, day.site, observations
         self.staff = Staff(day)
         self._windows = day.operations_of(Window)
-        self.downtime = Periods((each.at, each.until) for each in day.operations_of(Restart))
-        self.grouping_lag = Periods((each.at, each.until) for each in day.operations_of(GroupingLag))
+        self.downtime = Periods((restart.at, restart.until) for restart in day.operations_of(Restart))
+        self.grouping_lag = Periods((lag.at, lag.until) for lag in day.operations_of(GroupingLag))
 
         reports: dict[str, list[Report]] = defaultdict(list)
         for report in day.operations_of(Report):
@@ -151,11 +151,11 @@ class Facts:
         undoing = {action.action, f"{action.action}remove"}
         on_alarm = (other for other in observations.actions if other.entity == action.entity)
         ends += [other.at for other in on_alarm if other.action in undoing and other.key in ("", check.key)]
-        alarms = [each for each in observations.alarms.values() if each.entity == action.entity]
-        closed = next_after((each.closed for each in alarms), action.at)
+        alarms = [alarm for alarm in observations.alarms.values() if alarm.entity == action.entity]
+        closed = next_after((alarm.closed for alarm in alarms), action.at)
         if action.action == "cancel" and action.entity == check.entity:
             # Closing the cancelled alarm is no evidence that its check still fails. The next report is.
-            ends += [closed + CHECK_INTERVAL, *(each.opened for each in alarms)]
+            ends += [closed + CHECK_INTERVAL, *(alarm.opened for alarm in alarms)]
             if closed > action.at + CANCELLATION + CHECK_INTERVAL:
                 ends.append(action.at + CANCELLATION)
         else:
@@ -165,7 +165,7 @@ class Facts:
     def expiry_of(self, ack: Action) -> float:
         """Return when an acknowledgement expires: after its duration or a rule's timeout, whichever is shortest."""
         rules = {rule.id: rule for rule in self.site.rules}
-        for edit in (each for each in self.day.operations if each.at <= ack.at):
+        for edit in (operation for operation in self.day.operations if operation.at <= ack.at):
             if isinstance(edit, SaveRule):
                 rules[edit.rule.id] = edit.rule
             elif isinstance(edit, DeleteRule):

@@ -63,16 +63,18 @@ def summary_periods(facts: Facts, problem: Problem, other_recipients: Roster) ->
 def messages_about(facts: Facts, problem: Problem) -> list[tuple[Message, float]]:
     """Return the messages that name a problem or its cause, each with the time from which it covers the problem."""
     check = problem.check
-    found = [(message, message.created) for message in check.messages]
+    covering = [(message, message.created) for message in check.messages]
     for name, periods in check.causes.items():
         for joined, left in periods & between(0, problem.end):
             in_time = (
-                each for each in facts.checks[name].messages if joined - COVERS_JOINERS_FOR <= each.created < left
+                message
+                for message in facts.checks[name].messages
+                if joined - COVERS_JOINERS_FOR <= message.created < left
             )
-            found += [(message, max(message.created, joined)) for message in in_time if left > problem.start]
+            covering += [(message, max(message.created, joined)) for message in in_time if left > problem.start]
     # A message from before the problem is about an earlier one, unless only the rule is new.
     since = 0.0 if problem.start < problem.in_force[0] + RECOVERY else problem.start
-    return [(message, at) for message, at in found if at >= since or message.entity != check.entity]
+    return [(message, at) for message, at in covering if at >= since or message.entity != check.entity]
 
 
 class Coverage:
@@ -127,7 +129,9 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         # After a mute, the escalation starts again with a new page. In a group, the cause's escalation goes on.
         was_noticed = (between(muted_at, start) - facts.downtime).longer_than(ON_TIME)
         since = muted_at if was_noticed and not check.listed_under else 0.0
-        coverage = Coverage(facts, problem, [each for each in messages if each[0].created >= since])
+        coverage = Coverage(
+            facts, problem, [timed_message for timed_message in messages if timed_message[0].created >= since]
+        )
         failing = (due & between(start, end)) - facts.downtime
         step_times, late_steps = follow_steps(facts, problem, failing, coverage)
 
@@ -140,7 +144,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         late |= late_steps | overdue_reminders(problem, failing & paged, messages)
         without_fallback |= unreached & coverage.unsent(facts.staff.roster(facts.site.fallback))
 
-    retrying = Periods((each.created, min(each.delivered, each.failed)) for each, _ in messages)
+    retrying = Periods((message.created, min(message.delivered, message.failed)) for message, _ in messages)
     has_reason = union([retrying, facts.grouping_lag, repair_periods(facts, problem), *check.causes.values()])
     has_reason |= summary_periods(facts, problem, other_recipients)
     for kind, waits in (("silence", silent), ("page_late", late - silent)):
@@ -207,7 +211,9 @@ def overdue_reminders(problem: Problem, paged: Periods, messages: list[tuple[Mes
     if problem.rule.repeat is None:
         return NEVER
     # A destination gets no reminder while its previous message is still being retried.
-    sent = [(each.created, min(each.delivered, each.failed)) for each, _ in messages] + [(problem.start,) * 2]
+    sent = [(message.created, min(message.delivered, message.failed)) for message, _ in messages] + [
+        (problem.start,) * 2
+    ]
     return paged - Periods((start, max(end, start + problem.rule.after) + problem.rule.repeat) for start, end in sent)
 
 
@@ -227,5 +233,5 @@ def is_unreported(facts: Facts, problem: Problem, messages: list[tuple[Message, 
     if any(check.key in message.ended_alerts and message.created >= due_at for message in of_alarm):
         return False
     later = [*check.messages, *(message for name in check.causes for message in facts.checks[name].messages)]
-    reports = [each for each, _ in messages] + [each for each in later if each.created >= due_at]
-    return not any(each.is_past or (each.delivered < inf and each.state) for each in reports)
+    reports = [message for message, _ in messages] + [message for message in later if message.created >= due_at]
+    return not any(message.is_past or (message.delivered < inf and message.state) for message in reports)

@@ -24,11 +24,13 @@ def find_lost_alarms(day: Day, observations: Observations) -> Iterator[ListedAla
     for alarm in observations.alarms.values():
         check = facts.checks[alarm.entity]
         names = {alarm.entity, *check.listed_under}
-        naming = (each for each in observations.messages if each.entity in names and not each.is_resolution)
-        named_at = min((each.delivered for each in naming if each.delivered >= alarm.opened - LOOK_BACK), default=inf)
+        naming = (message for message in observations.messages if message.entity in names and not message.is_resolution)
+        named_at = min(
+            (message.delivered for message in naming if message.delivered >= alarm.opened - LOOK_BACK), default=inf
+        )
 
         critical = Periods((start + CRITICAL_FOR, end) for start, end, state in check.spans() if state == CRITICAL)
-        due = union(each.lasted & each.hours for each in problems if each.check.entity == check.entity)
+        due = union(problem.lasted & problem.hours for problem in problems if problem.check.entity == check.entity)
         marked = union(facts.checks[name].marked for name in names)
         lost = (critical & due & between(alarm.opened, min(alarm.closed, named_at))) - check.muted - marked
         if (lost - facts.downtime).longer_than(REPORTED_WITHIN):

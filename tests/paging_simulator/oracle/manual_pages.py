@@ -24,11 +24,11 @@ def leaves_other_alerts(facts: Facts, action: Action) -> bool:
 
 def followed_up(facts: Facts, request: Request) -> Periods:
     """Return when a page by hand awaits a response: until the next mute by a person, or the end of the alarm."""
-    actions = (each for each in facts.observations.actions if each.entity == request.entity)
+    actions = (action for action in facts.observations.actions if action.entity == request.entity)
     mutes = (
-        each.at
-        for each in actions
-        if each.action in ("ack", "snooze", "cancel") and not leaves_other_alerts(facts, each)
+        action.at
+        for action in actions
+        if action.action in ("ack", "snooze", "cancel") and not leaves_other_alerts(facts, action)
     )
     return between(request.at, next_after([*mutes, facts.observations.alarms[request.alarm_id].closed], request.at))
 
@@ -49,8 +49,8 @@ def check_manual_pages(facts: Facts) -> Iterator[Violation]:
         deadline = (ALWAYS - facts.downtime.shifted(-ON_TIME)).first_from(request.at) + ON_TIME
         window = between(request.at, deadline)
         roster = facts.staff.roster(request.to, check.team)
-        sent = [each for each in check.messages if each.created in window]
-        paged = {each.destination for each in sent if each.rule == BY_HAND}
+        sent = [message for message in check.messages if message.created in window]
+        paged = {message.destination for message in sent if message.rule == BY_HAND}
         if not any(periods & window for periods in roster.values()):
             following = (facts.staff.roster(step, check.team) for step in later_steps(facts, request))
             roster = next((step for step in following if paged & step.keys()), facts.staff.roster(facts.site.fallback))
@@ -61,16 +61,18 @@ def check_manual_pages(facts: Facts) -> Iterator[Violation]:
 
 def check_upper_bound(facts: Facts) -> Iterator[Violation]:
     """One request sends a person one page for each of their shifts, or one as the fallback."""
-    pages = [each for each in facts.observations.messages if each.rule == BY_HAND and each.is_page]
+    pages = [message for message in facts.observations.messages if message.rule == BY_HAND and message.is_page]
     for number, page in enumerate(pages):
         allowed = 0
-        for request in (each for each in facts.observations.requests if each.alarm_id == page.alarm_id):
+        for request in (request for request in facts.observations.requests if request.alarm_id == page.alarm_id):
             for addresses in (request.to, *later_steps(facts, request), facts.site.fallback):
                 shifts = facts.staff.roster(addresses, facts.checks[page.entity].team).get(page.destination, Periods())
                 allowed += len((shifts & between(request.at, page.created + 1)).spans)
         earlier = (
-            each for each in pages[:number] if (each.alarm_id, each.destination) == (page.alarm_id, page.destination)
+            earlier_page
+            for earlier_page in pages[:number]
+            if (earlier_page.alarm_id, earlier_page.destination) == (page.alarm_id, page.destination)
         )
-        if sum(each.failed > page.created for each in earlier) >= allowed:
+        if sum(earlier_page.failed > page.created for earlier_page in earlier) >= allowed:
             kind = "flood" if allowed else "page_without_reason"
             yield Violation(kind, page.created, page.entity, BY_HAND, f"to {page.destination}")

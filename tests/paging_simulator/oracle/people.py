@@ -13,7 +13,7 @@ def merge_channels(site: Site, observations: Observations) -> Observations:
     owners = {
         address: f"contact:{person}"
         for person, ladder in site.ladders.items()
-        for address in (*site.contacts[person], *(each.to for each in ladder))
+        for address in (*site.contacts[person], *(channel.to for channel in ladder))
     }
     by_original: dict[str | int, list[Message]] = {}
     for number, message in enumerate(observations.messages):
@@ -26,8 +26,8 @@ def merge_channels(site: Site, observations: Observations) -> Observations:
             message = replace(
                 message,
                 destination=owners[message.destination],
-                delivered=min(each.delivered for each in copies),
-                failed=max(each.failed for each in copies),
+                delivered=min(copy.delivered for copy in copies),
+                failed=max(copy.failed for copy in copies),
                 copies=tuple(copies),
             )
         messages.append(message)

@@ -107,7 +107,7 @@ class Periods:
 
 
 def next_after(moments: Iterable[float], moment: float) -> float:
-    return min((each for each in moments if each > moment), default=inf)
+    return min((candidate for candidate in moments if candidate > moment), default=inf)
 
 
 def between(start: float, end: float) -> Periods:
@@ -115,7 +115,7 @@ def between(start: float, end: float) -> Periods:
 
 
 def union(sets: Iterable[Periods]) -> Periods:
-    return Periods([span for each in sets for span in each.spans])
+    return Periods([span for periods in sets for span in periods.spans])
 
 
 NEVER = Periods()

@@ -97,7 +97,7 @@ def unknown_continues_until(earlier: Problem | None, rule: Rule) -> float:
 def saved_rules(facts: Facts) -> Iterator[tuple[Rule, tuple[float, float]]]:
     """Yield each form of each rule that pages, and when it was in force."""
     current = {rule.id: (rule, 0.0) for rule in facts.site.rules if not rule.direct}
-    for edit in (each for each in facts.day.operations if isinstance(each, SaveRule | DeleteRule)):
+    for edit in (operation for operation in facts.day.operations if isinstance(operation, SaveRule | DeleteRule)):
         rule_id = edit.rule.id if isinstance(edit, SaveRule) else edit.rule_id
         if rule_id in current:
             rule, start = current.pop(rule_id)

@@ -14,21 +14,25 @@ from tests.paging_simulator.scenario import SaveRule
 
 
 def check_recipients(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
-    edited = {each.rule.id for each in facts.day.operations_of(SaveRule)}
+    edited = {edit.rule.id for edit in facts.day.operations_of(SaveRule)}
     for message in facts.observations.messages:
-        of_rule = [each for each in problems if each.rule.id == message.rule]
-        group = [each for each in of_rule if message.entity in (each.check.entity, *each.check.listed_under)]
+        of_rule = [problem for problem in problems if problem.rule.id == message.rule]
+        group = [
+            problem for problem in of_rule if message.entity in (problem.check.entity, *problem.check.listed_under)
+        ]
         if not group or message.rule in edited:
             continue
         about = (message.created, message.entity, message.rule, f"to {message.destination}")
         if not message.is_page:
             # A pager keeps its incident open until it gets the resolution.
-            is_meant = any(is_named(facts, message, (*each.addresses, *facts.site.fallback), each) for each in group)
+            is_meant = any(
+                is_named(facts, message, (*problem.addresses, *facts.site.fallback), problem) for problem in group
+            )
             if not is_meant and message.destination not in facts.site.pagers:
                 yield Violation("update_off_call", *about)
         elif "escalation" in message.happened and not message.is_fallback:
             began_at = find_escalation_start(message, group, of_rule)
-            if not any(is_step_due(facts, message, each, began_at) for each in group):
+            if not any(is_step_due(facts, message, problem, began_at) for problem in group):
                 yield Violation("step_too_early", *about)
 
 
@@ -39,10 +43,13 @@ def is_named(facts: Facts, message: Message, addresses: tuple[str, ...], problem
 
 def find_escalation_start(page: Message, group: list[Problem], of_rule: list[Problem]) -> float:
     """Return since when a page has been due. Followers bring their escalation along from their earlier groups."""
-    causes = {page.entity}.union(*(each.check.listed_under for each in group))
-    related = (each for each in of_rule if not causes.isdisjoint((each.check.entity, *each.check.listed_under)))
+    causes = {page.entity}.union(*(problem.check.listed_under for problem in group))
+    related = (
+        problem for problem in of_rule if not causes.isdisjoint((problem.check.entity, *problem.check.listed_under))
+    )
     due = Periods(
-        ((each.escalating | (each.failing & each.check.flapping)).first_from(0), each.end) for each in related
+        ((problem.escalating | (problem.failing & problem.check.flapping)).first_from(0), problem.end)
+        for problem in related
     )
     span = due.shifted(ends_by=ON_TIME).span_at(page.created)
     return page.created if span is None else span[0]
@@ -59,11 +66,13 @@ def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) 
     for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
         roster = facts.staff.roster(facts.staff.people_in(previous, team) or previous, team)
         had_gap = between(began_at, page.created + 1) - union(roster.values())
-        sent = (each for each in facts.observations.messages if each.destination in roster)
-        undelivered = Periods((each.created + 1, each.delivered) for each in sent)
+        sent = (message for message in facts.observations.messages if message.destination in roster)
+        undelivered = Periods((message.created + 1, message.delivered) for message in sent)
         if not had_gap and not undelivered.overlaps(began_at, page.created):
             # An operator can ask for a step before its time.
-            due_at = min([due_at + step.after, *(each.at for each in requests if set(step.to) <= set(each.to))])
+            due_at = min(
+                [due_at + step.after, *(request.at for request in requests if set(step.to) <= set(request.to))]
+            )
         if is_named(facts, page, step.to, problem):
             return page.created >= due_at - ON_TIME
     return False

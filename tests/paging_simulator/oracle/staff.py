@@ -69,7 +69,7 @@ class Staff:
     def __init__(self, day: Day) -> None:
         self._site = day.site
         self._overrides = day.operations_of(Override)
-        self._disabled_at = {each.contact: each.at for each in reversed(day.operations_of(DisableUser))}
+        self._disabled_at = {operation.contact: operation.at for operation in reversed(day.operations_of(DisableUser))}
         self._leaves = (*day.operations_of(Absence), *day.operations_of(DisableUser))
         self._rosters: dict[tuple, Roster] = {}
 

@@ -18,11 +18,11 @@ def check_messages(facts: Facts) -> Iterator[Violation]:
             yield Violation("resolved_while_open", message.created, message.entity, message.rule)
 
     for check in facts.checks.values():
-        ended = max((each.closed for each in alarms.values() if each.entity == check.entity), default=inf)
+        ended = max((alarm.closed for alarm in alarms.values() if alarm.entity == check.entity), default=inf)
         for pager in facts.site.pagers if ended < DAY - HOUR else ():
-            sent = [each for each in check.messages if each.destination == pager]
-            pages = [each for each in sent if each.is_page and each.delivered < inf]
-            if pages and not any(each.is_resolution and each.created >= pages[-1].created for each in sent):
+            sent = [message for message in check.messages if message.destination == pager]
+            pages = [message for message in sent if message.is_page and message.delivered < inf]
+            if pages and not any(message.is_resolution and message.created >= pages[-1].created for message in sent):
                 yield Violation("resolution_missed", ended, check.entity, detail=pager)
 
     for at, alarm_id in facts.observations.safety_reports:
@@ -30,7 +30,7 @@ def check_messages(facts: Facts) -> Iterator[Violation]:
 
 
 def check_explanations(facts: Facts) -> Iterator[Violation]:
-    messages = {copy.id: copy for each in facts.observations.messages for copy in each.copies or [each]}
+    messages = {copy.id: copy for message in facts.observations.messages for copy in message.copies or [message]}
     for explanation in facts.observations.explanations:
         now, check = explanation.at, facts.checks[facts.observations.alarms[explanation.alarm_id].entity]
         for cited in explanation.messages:
@@ -38,17 +38,17 @@ def check_explanations(facts: Facts) -> Iterator[Violation]:
             if delivered_at != now and cited.delivered != (delivered_at < now):
                 yield Violation("why_untrue", now, check.entity, detail=cited.id)
 
-        sent = [each for name in (check.entity, *check.listed_under) for each in facts.checks[name].messages]
-        sent = [copy for each in sent for copy in each.copies or [each]]
+        sent = [message for name in (check.entity, *check.listed_under) for message in facts.checks[name].messages]
+        sent = [copy for message in sent for copy in message.copies or [message]]
         for at, rule, destination in explanation.next:
-            came = any(each.destination == destination and abs(each.created - at) <= ON_TIME for each in sent)
+            came = any(message.destination == destination and abs(message.created - at) <= ON_TIME for message in sent)
             if not came and at + ON_TIME < first_surprise(facts, now):
                 yield Violation("why_untrue", now, check.entity, rule, f"{destination} at {clock(at)}")
 
 
 def first_surprise(facts: Facts, now: float) -> float:
     """Return when something next happens that `why` cannot know of, or that has yet to take its effect."""
-    operations = (each for each in facts.day.operations if not isinstance(each, AskWhy))
-    moments = [each.at for each in operations if getattr(each, "until", each.at) + MAX_WAIT > now]
-    moments += [each.closed for each in facts.observations.alarms.values() if each.closed > now - ON_TIME]
+    operations = (operation for operation in facts.day.operations if not isinstance(operation, AskWhy))
+    moments = [operation.at for operation in operations if getattr(operation, "until", operation.at) + MAX_WAIT > now]
+    moments += [alarm.closed for alarm in facts.observations.alarms.values() if alarm.closed > now - ON_TIME]
     return min([DAY, *moments])

@@ -21,10 +21,10 @@ ROUNDING = 1e-6
 
 
 def check_upper_bound(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
-    edited = {each.rule.id for each in facts.day.operations_of(SaveRule)}
+    edited = {edit.rule.id for edit in facts.day.operations_of(SaveRule)}
     for subject in facts.checks.values():
         pages: dict[tuple[str, str], list[Message]] = defaultdict(list)
-        for page in (each for each in subject.messages if each.is_page and each.rule not in edited):
+        for page in (message for message in subject.messages if message.is_page and message.rule not in edited):
             pages[page.rule, page.destination].append(page)
         for (rule_id, _), sent in pages.items():
             if rule_id == BY_HAND:
@@ -32,8 +32,10 @@ def check_upper_bound(facts: Facts, problems: list[Problem]) -> Iterator[Violati
             if rule_id in facts.feeds:
                 yield from check_fallback_of_feed(facts, sent)
                 continue
-            in_group = (each for each in problems if subject.entity in (each.check.entity, *each.check.listed_under))
-            group = [each for each in in_group if each.rule.id == rule_id]
+            in_group = (
+                problem for problem in problems if subject.entity in (problem.check.entity, *problem.check.listed_under)
+            )
+            group = [problem for problem in in_group if problem.rule.id == rule_id]
             for kind, page in find_needless_pages(facts, subject, group, sent):
                 yield Violation(kind, page.created, subject.entity, rule_id, f"to {page.destination}")
         yield from check_repeated_updates(facts, subject)
@@ -56,8 +58,10 @@ def check_repeated_updates(facts: Facts, subject: Check) -> Iterator[Violation]:
 def check_fallback_of_feed(facts: Facts, pages: list[Message]) -> Iterator[Violation]:
     """A rule with a notifier feeds a program. It pages only the fallback, and only if that program got no message."""
     for page in pages:
-        fed = (each for each in facts.observations.messages if each.destination == page.rule)
-        has_failed = any(each.entity == page.entity and each.created < page.created <= each.delivered for each in fed)
+        fed = (message for message in facts.observations.messages if message.destination == page.rule)
+        has_failed = any(
+            message.entity == page.entity and message.created < page.created <= message.delivered for message in fed
+        )
         if not has_failed or page.destination not in facts.staff.roster(facts.site.fallback):
             yield Violation("page_without_reason", page.created, page.entity, page.rule, f"to {page.destination}")
 
@@ -74,10 +78,10 @@ def find_needless_pages(
         yield "follower_paged_alone", pages[0]
 
     rule, news = group[0].rule, find_news(facts, subject, group, pages[0].destination)
-    joins = [at for each in group for at in each.check.listed_under.get(subject.entity, NEVER).starts]
-    joins += [each.start for each in group if each.check.entity != subject.entity]
+    joins = [at for problem in group for at in problem.check.listed_under.get(subject.entity, NEVER).starts]
+    joins += [problem.start for problem in group if problem.check.entity != subject.entity]
     steps_taken, reminded_at, summarized_at = 0, 0.0, 0.0
-    for previous, page in pairwise(each for each in pages if each.delivered < inf):
+    for previous, page in pairwise(page for page in pages if page.delivered < inf):
         is_reminder = "reminder" in page.happened and not page.is_summary
         if news.overlaps(previous.created, page.created) or is_worse(page, previous):
             steps_taken, summarized_at = 0, 0.0
@@ -119,14 +123,16 @@ def is_responsible(facts: Facts, problem: Problem, page: Message) -> bool:
         due = due.shifted(ends_by=inf)  # The page is also its report as past.
     # Failures that add up to exactly `after` differ from it by a rounding error.
     until = page.created + ROUNDING
-    return all(each.overlaps(page.created - ON_TIME, until) for each in (due, on_call))
+    return all(periods.overlaps(page.created - ON_TIME, until) for periods in (due, on_call))
 
 
 def find_news(facts: Facts, subject: Check, group: list[Problem], destination: str) -> Periods:
     """Return the times at which a destination's earlier pages became outdated, so that it needs a first page again."""
-    moments = [each.created for each in subject.messages if each.is_resolution or each.is_past]
-    moments += [each.at for each in facts.day.operations_of(Act)]
-    acks = (each for each in facts.observations.actions if (each.entity, each.action) == (subject.entity, "ack"))
+    moments = [message.created for message in subject.messages if message.is_resolution or message.is_past]
+    moments += [action.at for action in facts.day.operations_of(Act)]
+    acks = (
+        action for action in facts.observations.actions if (action.entity, action.action) == (subject.entity, "ack")
+    )
     moments += [at for at in map(facts.expiry_of, acks) if at in subject.muted_alone.ends]
     moments += [*subject.muted.ends, *facts.downtime.ends, *union(subject.listed_under.values()).ends]
     for problem in group:
@@ -138,8 +144,8 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
         for step in (*problem.steps, facts.site.fallback):
             moments += facts.staff.roster(step, check.team).get(destination, NEVER).starts
     # The escalation of a team starts again when all its problems in the group had ended.
-    for team in {each.check.team for each in group}:
-        due = union(in_group(each, subject) for each in group if each.check.team == team)
+    for team in {problem.check.team for problem in group}:
+        due = union(in_group(problem, subject) for problem in group if problem.check.team == team)
         moments += [
             start for (_, end), (start, _) in pairwise([(-inf, -inf), *due]) if start - end >= RECOVERY - ON_TIME
         ]
@@ -158,7 +164,7 @@ def in_group(problem: Problem, subject: Check) -> Periods:
 def had_cause_from_start(facts: Facts, check: Check, page: Message) -> bool:
     """Whether the host above a check, or a member of a business service, was down from its first failure on."""
     host = host_of(check.entity) if "/" in check.entity else facts.site.hosts[check.entity].parent
-    members = [each for each in facts.site.business_services.get(check.entity, ()) if each in facts.checks]
+    members = [member for member in facts.site.business_services.get(check.entity, ()) if member in facts.checks]
     above = facts.checks.get(members[0] if len(members) == 1 else host)
     if above is None or above.muted or facts.grouping_lag:
         return False
@@ -173,14 +179,14 @@ def check_mark(facts: Facts, check: Check, problems: list[Problem]) -> Iterator[
     if not check.marked:
         return
     failing = check.failing
-    troubled = Periods((each.at, DAY) for each in facts.day.operations_of(Outage))
-    for problem in (each for each in problems if each.check.entity == check.entity):
+    troubled = Periods((outage.at, DAY) for outage in facts.day.operations_of(Outage))
+    for problem in (problem for problem in problems if problem.check.entity == check.entity):
         for address in problem.addresses:
             troubled |= between(0, DAY) - union(facts.staff.roster((address,), problem.check.team).values())
-    for request in (each for each in facts.observations.requests if each.entity == check.entity):
+    for request in (request for request in facts.observations.requests if request.entity == check.entity):
         troubled |= union(
             between(request.at, DAY) - union(facts.staff.roster((to,), check.team).values()) for to in request.to
         )
-    troubled |= Periods((each.created, each.delivered) for each in facts.observations.messages)
+    troubled |= Periods((message.created, message.delivered) for message in facts.observations.messages)
     if needless := (check.marked - (failing & troubled) - facts.downtime - facts.grouping_lag).longer_than(ON_TIME):
         yield Violation("needless_mark", needless.starts[0], check.entity)

@@ -49,7 +49,7 @@ class Database:
         return [self._simulation.alarms.by_id[alarm_id] for alarm_id in sorted(alarm_ids)]
 
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
-        return [each.copy() for alarm_id in sorted(alarm_ids) for each in self.by_alarm.get(alarm_id, {}).values()]
+        return [notice.copy() for alarm_id in sorted(alarm_ids) for notice in self.by_alarm.get(alarm_id, {}).values()]
 
     def list_followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
         return [(notice.under, notice.problem) for notice in self.open_notices.values() if notice.under in notice_ids]
@@ -60,8 +60,10 @@ class Database:
         return index_followers(self.list_followers(notice_ids))
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
-        notices = (each for of_alarm in self.by_alarm.values() for each in of_alarm.values())
-        return {each.alarm_id for each in notices if each.entity_id in entity_ids and (each.break_at or 0) >= since}
+        notices = (notice for of_alarm in self.by_alarm.values() for notice in of_alarm.values())
+        return {
+            notice.alarm_id for notice in notices if notice.entity_id in entity_ids and (notice.break_at or 0) >= since
+        }
 
     def open_alarm_ids(self, entity_ids: Collection[str]) -> Iterable[str]:
         return [alarm.id for alarm in self._simulation.alarms.open_alarms() if alarm.entity_id in entity_ids]
@@ -91,7 +93,7 @@ class Pipeline:
     def configure(self) -> None:
         simulation, site = self._simulation, self._simulation.day.site
         self._rule_set = documents.compile_rules(KIND, [*map(documents.rule_document, simulation.rules.values())])
-        self._rules = {each.rule.id: each for each in self._rule_set.rules}
+        self._rules = {compiled_rule.rule.id: compiled_rule for compiled_rule in self._rule_set.rules}
         if self._safety_check is not None:
             self._safety_check.rules = self._rule_set.rules
         self._directory = Directory(
@@ -145,7 +147,7 @@ class Pipeline:
         simulation, now, notices = self._simulation, self._simulation.now, self._database.open_notices
         if self._is_edited:
             self._apply_edits()
-        due = {each.alarm_id for each in notices.values() if each.wake_at is not None and each.wake_at <= now}
+        due = {notice.alarm_id for notice in notices.values() if notice.wake_at is not None and notice.wake_at <= now}
         self._last_batch, self._changes = self._changes, []
         woken, self._woken = self._woken | due, set()
         result = run_round(
@@ -165,7 +167,7 @@ class Pipeline:
             self._queue(message, result)
         for via, marks in result.marks.items():
             self._write_marks(via, marks)
-        return min((each.wake_at for each in notices.values() if each.wake_at is not None), default=None)
+        return min((notice.wake_at for notice in notices.values() if notice.wake_at is not None), default=None)
 
     def note_outcome(self, entry) -> None:
         if entry.message.id in self._watched:
@@ -186,11 +188,11 @@ class Pipeline:
         folding = set(rules_that_grouped(own))
         deliveries = deliveries_of(simulation.outbox, alarm.id)
         for cause in causes:
-            of_cause = (each for each in deliveries_of(simulation.outbox, cause.id) if each.rule in folding)
+            of_cause = (delivery for delivery in deliveries_of(simulation.outbox, cause.id) if delivery.rule in folding)
             deliveries += label_cause_messages(of_cause, alarm)
         deliveries.sort(key=lambda each: each.created)
 
-        waiting = [each for each in own if each.phase is not Phase.CLOSED]
+        waiting = [notice for notice in own if notice.phase is not Phase.CLOSED]
         known = [*waiting, *database.notices([cause.id for cause in causes])]
         scenario = Scenario(
             rules=self._rules,
@@ -201,7 +203,7 @@ class Pipeline:
         )
         foreseen = forecast(scenario, alarm, simulation.now) if waiting else []
         record = NotificationSummary(
-            alarm, simulation.now, {}, {each.rule: each for each in own}, [], deliveries, foreseen
+            alarm, simulation.now, {}, {notice.rule: notice for notice in own}, [], deliveries, foreseen
         )
         return record.told(), predictions_of(record)
 

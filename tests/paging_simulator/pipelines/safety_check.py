@@ -40,10 +40,14 @@ class SafetyCheck:
         missed = safety_check.find_missed_alarms(
             critical, causes=simulation.alarms.by_id, delivered_at=delivered_at, now=now
         )
-        missed = [each for each in missed if not continues_named_problem(each, self._database.notices([each.alarm.id]))]
+        missed = [
+            missed_alarm
+            for missed_alarm in missed
+            if not continues_named_problem(missed_alarm, self._database.notices([missed_alarm.alarm.id]))
+        ]
         down_until = simulation.sender.down_until
         decision = safety_check.decide_summary(
-            {each.id: self._diagnose(each) for each in missed},
+            {missed_alarm.id: self._diagnose(missed_alarm) for missed_alarm in missed},
             patience=self._patience,
             reported=self._reported,
             last_summary_at=self._last_summary_at,
@@ -54,7 +58,9 @@ class SafetyCheck:
         if decision.alarm_ids:
             self._last_summary_at = now
             self._reported.update(decision.alarm_ids)
-            alarm_ids = dict.fromkeys(each.alarm.id for each in missed if each.id in decision.alarm_ids)
+            alarm_ids = dict.fromkeys(
+                missed_alarm.alarm.id for missed_alarm in missed if missed_alarm.id in decision.alarm_ids
+            )
             observations.safety_reports += [(simulation.time_of_day, alarm_id) for alarm_id in alarm_ids]
 
         self._is_scheduled = False
@@ -64,28 +70,28 @@ class SafetyCheck:
     def _find_last_deliveries(self) -> safety_check.LastDeliveries:
         simulation = self._simulation
         feeds = {rule.id for rule in simulation.day.site.rules if rule.direct}
-        delivered = [each for each in simulation.observations.messages if each.delivered < inf]
+        delivered = [message for message in simulation.observations.messages if message.delivered < inf]
         if len(delivered) != self._delivered_count:
             self._delivered_count = len(delivered)
             self._delivered_at = safety_check.last_deliveries(
                 safety_check.DeliveredMessage(
-                    simulation.alarms.by_id[each.alarm_id].entity_id,
-                    MIDNIGHT + each.delivered,
-                    each.happened,
-                    alert_ids=[alert.id for alert in read_alerts(simulation.outbox.by_id[each.id].snapshot)] or [""],
+                    simulation.alarms.by_id[message.alarm_id].entity_id,
+                    MIDNIGHT + message.delivered,
+                    message.happened,
+                    alert_ids=[alert.id for alert in read_alerts(simulation.outbox.by_id[message.id].snapshot)] or [""],
                 )
-                for each in delivered
-                if each.destination not in feeds
+                for message in delivered
+                if message.destination not in feeds
             )
         return self._delivered_at
 
     def _diagnose(self, missed: safety_check.MissedAlarm) -> safety_check.Diagnosis:
         simulation = self._simulation
-        edits = (each for each in simulation.day.operations_of(SaveRule) if each.at <= simulation.time_of_day)
+        edits = (edit for edit in simulation.day.operations_of(SaveRule) if edit.at <= simulation.time_of_day)
         return diagnose(
             missed,
             rules=self.rules,
-            notices=self._database.notices([each.id for each in (missed.alarm, missed.cause) if each]),
+            notices=self._database.notices([alarm.id for alarm in (missed.alarm, missed.cause) if alarm]),
             now=simulation.now,
-            rules_saved_at={each.rule.id: MIDNIGHT + each.at for each in edits},
+            rules_saved_at={edit.rule.id: MIDNIGHT + edit.at for edit in edits},
         )

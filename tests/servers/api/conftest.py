@@ -29,15 +29,15 @@ def web(tmp_path_factory, rabbitmq, mongodb, site_db):
 @pytest.fixture
 def database(mongodb, db):
     """An empty database, accessed through the web server's database class."""
-    found = MongoDatabase(replace(mongodb.settings(), database=db.name))
-    yield found
-    found.close()
+    mongo_database = MongoDatabase(replace(mongodb.settings(), database=db.name))
+    yield mongo_database
+    mongo_database.close()
 
 
 @pytest.fixture
 def tap(rabbitmq):
     """A queue that captures the messages published to the events exchange."""
-    found = Tap(rabbitmq)
-    found.open()
-    yield found
-    found.close()
+    event_tap = Tap(rabbitmq)
+    event_tap.open()
+    yield event_tap
+    event_tap.close()

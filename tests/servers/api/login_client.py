@@ -23,11 +23,11 @@ class Browser:
     def get(self, web: Web, path: str) -> tuple[int, str]:
         """Request a path, store the cookies, and return the status and the redirect target."""
         headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in self.cookies.items())}
-        status, found = _ask(web.port, path, headers)
-        for given in found.get_all("Set-Cookie") or ():
+        status, response_headers = _ask(web.port, path, headers)
+        for given in response_headers.get_all("Set-Cookie") or ():
             for name, morsel in SimpleCookie(given).items():
                 self.cookies[name] = morsel.value
-        return status, found.get("Location", "")
+        return status, response_headers.get("Location", "")
 
     def leave(self, web: Web, provider: str, place: str = "/") -> str:
         """Start a login at the site, authenticate at the provider, and return the callback address."""

@@ -145,14 +145,14 @@ class Issuer(LoginServer):
             code = secrets.token_hex(8)
             self.codes[code] = given
             return redirect_to(given["redirect_uri"], code=code, state=given["state"], session_state="x")
-        found = {
+        handler = {
             "/realm/.well-known/openid-configuration": self._facts,
             "/realm/keys": lambda: self.shown_key() if self.key_set is None else self.key_set,
             "/realm/token": lambda: self._tokens(given, headers.get("Authorization", "")),
             "/realm/userinfo": lambda: self.person,
         }.get(path)
-        said = found() if found else {}
-        return (400 if "error" in said else 200 if found else 404), {}, json.dumps(said).encode()
+        said = handler() if handler else {}
+        return (400 if "error" in said else 200 if handler else 404), {}, json.dumps(said).encode()
 
     def shown_key(self) -> dict[str, Any]:
         return dict(KeySet([self.key]).as_dict(private=False))

@@ -66,8 +66,8 @@ def with_people(site_db, request):
         role = Role(id=f"role{number}", rights=["*:read"], perimeter=patterns)
         assert RuleStore(KIND.name).put(site_db, role, "the test", 0)
         keys.append(f"key of person {number}")
-        found = AuthKey("main", digest(keys[-1]))
-        users.save(site_db, User(name=f"person{number}", roles=[role.id], authkeys=[found]))
+        auth_key = AuthKey("main", digest(keys[-1]))
+        users.save(site_db, User(name=f"person{number}", roles=[role.id], authkeys=[auth_key]))
     return keys
 
 
@@ -91,17 +91,17 @@ def test_lists_hide_every_item_that_get_by_id_denies(client, people):
             answer = client.get(f"/api/v1/{path}", headers=headers)
             assert answer.status_code == 200, answer.json
             assert answer.json["total"] == len(answer.json["data"])
-            return {each[field] for each in answer.json["data"]}
+            return {row[field] for row in answer.json["data"]}
 
-        found = seen("alarms?limit=1000", "entity_id")
-        partly += 0 < len(found) < len(PLACES)
-        assert seen("entities?limit=1000", "_id") == found
-        assert seen("metrics?limit=1000", "entity_id") == found
+        entity_ids = seen("alarms?limit=1000", "entity_id")
+        partly += 0 < len(entity_ids) < len(PLACES)
+        assert seen("entities?limit=1000", "_id") == entity_ids
+        assert seen("metrics?limit=1000", "entity_id") == entity_ids
         for number in some.sample(range(len(PLACES)), 2):
             place = PLACES[number].entity_id
             metric = f"/api/v1/metrics/{quote(place, safe='')}/m"
             for path in (f"/api/v1/alarms/a{number}", f"/api/v1/events/e{number}", metric):
-                assert client.get(path, headers=headers).status_code == (200 if place in found else 404), path
+                assert client.get(path, headers=headers).status_code == (200 if place in entity_ids else 404), path
     assert partly > len(people) / 4
 
 
@@ -135,7 +135,7 @@ def test_a_group_action_skips_alarms_outside_the_users_scope(client, site_db, ta
     try:
         eventually(lambda: client.get("/api/v1/alarms/lines-in", headers=headers).status_code == 200)
         done = post("lines-in/ack", with_followers=True)["data"]
-        assert [each["alarm_id"] for each in done] == ["lines-in", "lines-in1"]
+        assert [receipt["alarm_id"] for receipt in done] == ["lines-in", "lines-in1"]
         assert [event["component"] for event in tap.events()] == ["lines-in", "lines-in1"]
         [task] = post("actions", action="ack", alarm_ids=["lines-out"], with_followers=True)["data"]
         assert (task["alarm_ids"], task["failed"]) == (["lines-out"], 1)
@@ -148,9 +148,9 @@ def test_a_group_action_skips_alarms_outside_the_users_scope(client, site_db, ta
 def test_a_scoped_user_sees_only_the_events_of_entities_in_their_scope(client, people):
     for key in people[:50]:
         headers = {"X-Canopsis-Authkey": key}
-        found = client.get("/api/v1/alarms?limit=1000", headers=headers).json["data"]
+        listed_alarms = client.get("/api/v1/alarms?limit=1000", headers=headers).json["data"]
         events = client.get("/api/v1/events?limit=1000&from=-1h", headers=headers).json["data"]
-        assert {event["entity_id"] for event in events} == {each["entity_id"] for each in found}
+        assert {event["entity_id"] for event in events} == {alarm["entity_id"] for alarm in listed_alarms}
 
 
 def test_a_role_change_takes_effect_within_moments(web, site_db):
@@ -179,7 +179,7 @@ def test_a_scope_by_entity_fields_applies_to_every_list_and_follows_entity_chang
     def totals() -> set[int]:
         lists = ("alarms", "alarm-groups?by=resource", "entities?type=resource", "metrics", "events?from=-1h")
         headers = {"X-Canopsis-Authkey": "the key of paris"}
-        return {web.call("GET", f"/api/v1/{each}", None, headers=headers).json.get("total") for each in lists}
+        return {web.call("GET", f"/api/v1/{endpoint}", None, headers=headers).json.get("total") for endpoint in lists}
 
     eventually(lambda: totals() == {0})
     site_db[entities.COLLECTION].insert_one(host)
@@ -196,7 +196,7 @@ def test_each_change_is_in_the_audit_trail(web):
     web.call("DELETE", "/api/v1/tables/hosts", headers={"X-Forwarded-For": "192.0.2.7"})
     assert web.call("DELETE", "/api/v1/tables/hosts", "reader").status == 403
     trail = web.get("/api/v1/audit?user=some-admin&from=-1h&limit=4", "admin").json["data"]
-    assert [(each["right"], each["status"]) for each in trail] == [
+    assert [(entry["right"], entry["status"]) for entry in trail] == [
         ("tables:delete", 200),
         ("tables:delete", 404),
         ("tables:update", 200),

@@ -41,8 +41,8 @@ def call(web: Web, method: str, path: str, body: object = None, *, key: str = ""
 
 def one(answer: WebResponse) -> Any:
     assert answer.status < 300, answer.data
-    [found] = answer.json["data"]
-    return found
+    [record] = answer.json["data"]
+    return record
 
 
 def make(web: Web, name: str, **facts: object) -> Any:
@@ -51,8 +51,8 @@ def make(web: Web, name: str, **facts: object) -> Any:
 
 def key_for(web: Web, name: str, **facts: object) -> str:
     """Make a key for a user, and return its secret."""
-    found: str = one(call(web, "POST", "keys", {"id": "main", "user": name} | facts))["authkey"]
-    return found
+    authkey: str = one(call(web, "POST", "keys", {"id": "main", "user": name} | facts))["authkey"]
+    return authkey
 
 
 def login(web: Web, name: str, password: str = PASSWORD, browser: str = "a browser") -> str:
@@ -66,8 +66,8 @@ def login(web: Web, name: str, password: str = PASSWORD, browser: str = "a brows
 def trail(web: Web, **query: str) -> list[dict[str, Any]]:
     """Return entries of the audit trail, the latest first."""
     asked = "&".join(f"{name}={value}" for name, value in query.items())
-    found: list[dict[str, Any]] = call(web, "GET", f"audit?{asked}").json["data"]
-    return found
+    entries: list[dict[str, Any]] = call(web, "GET", f"audit?{asked}").json["data"]
+    return entries
 
 
 def test_a_user_is_created_updated_and_deleted_without_exposing_a_secret(web):
@@ -81,7 +81,7 @@ def test_a_user_is_created_updated_and_deleted_without_exposing_a_secret(web):
         False,
     )
     assert call(web, "GET", "me", cookie=cookie).status == 200
-    assert [each["id"] for each in call(web, "GET", "users?search=example.org").json["data"]] == ["ann"]
+    assert [user["id"] for user in call(web, "GET", "users?search=example.org").json["data"]] == ["ann"]
     assert call(web, "DELETE", "users/ann").status == 200
     assert call(web, "GET", "me", cookie=cookie).status == 401
     entries = trail(web, path="/api/v1/users/ann")
@@ -154,8 +154,8 @@ class TestKeys:
         assert (second["user"], second["role"]) == ("kim", "reader")
         assert call(web, "GET", "alarms", key=second["authkey"]).status == 200
         shown = call(web, "GET", "me/keys", key=key)
-        assert [each["id"] for each in shown.json["data"]] == ["main", "wall"]
-        assert all(each["last_used"] for each in shown.json["data"])
+        assert [key["id"] for key in shown.json["data"]] == ["main", "wall"]
+        assert all(key["last_used"] for key in shown.json["data"])
         assert second["authkey"] not in shown.data.decode()
         assert second["authkey"] not in str(trail(web, user="kim"))
         assert call(web, "POST", "me/keys", {"id": "wall"}, key=key).status == 409
@@ -167,7 +167,7 @@ class TestKeys:
         make(web, "lee", roles=["operator"])
         end = datetime.now(UTC) + timedelta(hours=1)
         key = key_for(web, "lee", role="reader", until=end.isoformat())
-        later, sooner = (end + timedelta(minutes=each) for each in (1, -1))
+        later, sooner = (end + timedelta(minutes=offset) for offset in (1, -1))
         for facts in ({}, {"role": "operator"}, {"role": "reader"}, {"role": "reader", "until": later.isoformat()}):
             assert call(web, "POST", "me/keys", {"id": "more"} | facts, key=key).status == 403, facts
         less = {"id": "less", "role": "reader", "until": sooner.isoformat()}
@@ -180,7 +180,7 @@ class TestKeys:
         key = key_for(web, "max")
         make(web, "max", roles=["reader"], enabled=False)
         assert call(web, "GET", "alarms", key=key).status == 401
-        [entry] = [each for each in trail(web, user="max") if each["status"] == 401]
+        [entry] = [entry for entry in trail(web, user="max") if entry["status"] == 401]
         assert (entry["reason"], entry["path"]) == ("max is disabled", "/api/v1/alarms")
 
 
@@ -189,16 +189,16 @@ class TestSessions:
 
     def test_a_user_can_list_and_end_their_own_sessions(self, web):
         make(web, "sue", roles=["reader"], password=PASSWORD)
-        here, there, third = (login(web, "sue", browser=each) for each in ("here", "there", "third"))
-        found = call(web, "GET", "me/sessions", cookie=here).json["data"]
-        assert [(each["browser"], each["current"]) for each in found] == [
+        here, there, third = (login(web, "sue", browser=browser) for browser in ("here", "there", "third"))
+        own_sessions = call(web, "GET", "me/sessions", cookie=here).json["data"]
+        assert [(session["browser"], session["current"]) for session in own_sessions] == [
             ("third", False),
             ("there", False),
             ("here", True),
         ]
-        assert {(each["user"], each["address"]) for each in found} == {("sue", "192.0.2.7")}
-        assert call(web, "DELETE", f"me/sessions/{found[1]['id']}", cookie=here).status == 200
-        assert [call(web, "GET", "me", cookie=each).status for each in (here, there, third)] == [200, 401, 200]
+        assert {(session["user"], session["address"]) for session in own_sessions} == {("sue", "192.0.2.7")}
+        assert call(web, "DELETE", f"me/sessions/{own_sessions[1]['id']}", cookie=here).status == 200
+        assert [call(web, "GET", "me", cookie=cookie).status for cookie in (here, there, third)] == [200, 401, 200]
         assert one(call(web, "DELETE", "me/sessions", cookie=here)) == {"ended": 1}
         assert call(web, "GET", "me", cookie=third).status == 401
         assert one(call(web, "DELETE", "sessions?user=sue")) == {"ended": 1}
@@ -220,7 +220,7 @@ class TestSessions:
             assert web.call("POST", "/api/v1/login", None, body).status == 401
         entries = trail(web, user="tom", right="sessions:create")
         assert [entry["status"] for entry in entries] == [401, 200]
-        assert [each["user"] for each in trail(web, right="sessions:delete")][:1] == ["tom"]
+        assert [entry["user"] for entry in trail(web, right="sessions:delete")][:1] == ["tom"]
         everything = str(trail(web, limit="1000"))
         assert "by mistake" not in everything
         assert "wrong wrong" not in everything
@@ -252,5 +252,5 @@ def test_a_saved_view_is_private_until_it_is_shared(web, delegate):
     assert web.call("PATCH", path, "operator", {"title": "Ours"}).status == 403
     assert web.call("PATCH", path, "reader", {"start": ["reader"]}).status == 403
     assert web.call("PATCH", path, "admin", {"start": ["reader"]}).status == 200
-    assert [each["id"] for each in call(web, "GET", "views?role=reader", key=delegate).json["data"]] == [made["id"]]
+    assert [view["id"] for view in call(web, "GET", "views?role=reader", key=delegate).json["data"]] == [made["id"]]
     assert web.call("DELETE", path, "reader").status == 200

@@ -74,8 +74,8 @@ def alertmanager(web, tmp_path):
 
 def alert(ends: float | None = None) -> dict[str, Any]:
     labels = {"alertname": "DiskFull", "instance": "web1:9100", "severity": "warning"}
-    found: dict[str, Any] = {"labels": labels, "annotations": {"summary": "/var is full"}}
-    return found | ({"endsAt": datetime.fromtimestamp(ends, UTC).isoformat()} if ends else {})
+    payload: dict[str, Any] = {"labels": labels, "annotations": {"summary": "/var is full"}}
+    return payload | ({"endsAt": datetime.fromtimestamp(ends, UTC).isoformat()} if ends else {})
 
 
 def test_firing_and_resolved_alerts_arrive_as_events(alertmanager, tap):
@@ -83,13 +83,13 @@ def test_firing_and_resolved_alerts_arrive_as_events(alertmanager, tap):
 
     def states() -> list[int]:
         got.extend(tap.events())
-        return [each["state"] for each in got]
+        return [event["state"] for event in got]
 
     assert alertmanager.call("POST", "/api/v2/alerts", [alert()]) == 200
     eventually(lambda: states() == [1])
     assert alertmanager.call("POST", "/api/v2/alerts", [alert(time.time())]) == 200
     eventually(lambda: states() == [1, 0])
-    assert {(each["connector"], each["connector_name"], each["component"], each["resource"]) for each in got} == {
+    assert {(event["connector"], event["connector_name"], event["component"], event["resource"]) for event in got} == {
         ("alertmanager", "am1", "web1", "DiskFull")
     }
     assert got[0]["extra"]["fingerprint"] == got[1]["extra"]["fingerprint"]
@@ -158,17 +158,17 @@ def an_alarm(name: str, state: int, **facts: Any) -> dict[str, Any]:
         last_event=time.time(),
         **facts,
     )
-    found = msgspec.to_builtins(made)
-    assert isinstance(found, dict)
-    return found
+    document = msgspec.to_builtins(made)
+    assert isinstance(document, dict)
+    return document
 
 
 @pytest.fixture
 def three(site_db):
     """Three open alarms, one of them snoozed."""
     snooze = SnoozeMark("ann", "lunch", time.time(), time.time() + 600)
-    found = [an_alarm("a", 2), an_alarm("b", 1, tags=["team:ops"]), an_alarm("c", 2, snooze=snooze)]
-    site_db[alarms.COLLECTION].insert_many(found)
+    documents = [an_alarm("a", 2), an_alarm("b", 1, tags=["team:ops"]), an_alarm("c", 2, snooze=snooze)]
+    site_db[alarms.COLLECTION].insert_many(documents)
     yield
     site_db[alarms.COLLECTION].delete_many({})
 
@@ -176,17 +176,20 @@ def three(site_db):
 @pytest.mark.usefixtures("three")
 class TestAmtool:
     def test_amtool_lists_open_alarms_as_active_alerts(self, web, tmp_path):
-        found = amtool(web, tmp_path, "alert", "query")
-        assert {each["labels"]["alertname"]: each["labels"]["severity"] for each in found} == {
+        alerts = amtool(web, tmp_path, "alert", "query")
+        assert {listed_alert["labels"]["alertname"]: listed_alert["labels"]["severity"] for listed_alert in alerts} == {
             "a": "critical",
             "b": "warning",
         }
-        assert {each["annotations"]["summary"] for each in found} == {"a is wrong", "b is wrong"}
-        assert {each["status"]["state"] for each in found} == {"active"}
+        assert {listed_alert["annotations"]["summary"] for listed_alert in alerts} == {"a is wrong", "b is wrong"}
+        assert {listed_alert["status"]["state"] for listed_alert in alerts} == {"active"}
 
     def test_amtool_filters_alerts_by_label_matchers(self, web, tmp_path):
         def names(*matchers: str) -> list[str]:
-            return [each["labels"]["alertname"] for each in amtool(web, tmp_path, "alert", "query", *matchers)]
+            return [
+                listed_alert["labels"]["alertname"]
+                for listed_alert in amtool(web, tmp_path, "alert", "query", *matchers)
+            ]
 
         assert names("severity=critical") == ["a"]
         assert names("severity!=critical") == ["b"]
@@ -221,7 +224,7 @@ class TestAmtool:
                 ("instance", "new.*"),
             ]
             amtool(web, tmp_path, "silence", "expire", made)
-            assert [each["id"] for each in amtool(web, tmp_path, "silence", "query", "--expired")] == [made]
+            assert [silence["id"] for silence in amtool(web, tmp_path, "silence", "query", "--expired")] == [made]
         finally:
             web.call("DELETE", path)
 

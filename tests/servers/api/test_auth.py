@@ -95,7 +95,7 @@ class TestKeys:
             name: add_user(site_db, name, roles=["reader"]) for name in ("disabled", "deleted", "without", "rotated")
         }
         rising = add_user(site_db, "rises", roles=["reader"])
-        [found] = [user for user in users.listing(site_db) if user.name == "rises"]
+        [stored_user] = [user for user in users.listing(site_db) if user.name == "rises"]
 
         def act():
             return web.call("POST", "/api/v1/alarms/none/ack", None, headers={"X-Canopsis-Authkey": rising}).status
@@ -109,7 +109,7 @@ class TestKeys:
         second = add_user(site_db, "rotated", roles=["admin"])
         digest = hashlib.sha256(b"key of tomorrow").hexdigest()
         users.save(site_db, User(name="late", authkeys=[AuthKey("main", digest)]))
-        users.save(site_db, User(name="rises", roles=["operator"], authkeys=found.authkeys))
+        users.save(site_db, User(name="rises", roles=["operator"], authkeys=stored_user.authkeys))
         for key in gone.values():
             eventually(lambda key=key: {with_key(web, key) for _ in range(MANY)} == {401}, CACHE_TTL + 30)
         eventually(lambda: {with_key(web, "key of tomorrow") for _ in range(MANY)} == {200}, CACHE_TTL + 30)
@@ -149,9 +149,9 @@ class TestSessions:
     def test_a_session_has_the_configured_lifetime(self, web, site_db):
         headers = cookie_of(login(web, "some-admin"))
         token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
-        found = sessions.find(site_db, hashlib.sha256(token.encode()).hexdigest())
-        assert found is not None
-        assert (found["expires"] - found["created"]).total_seconds() == pytest.approx(3600.0)
+        session = sessions.find(site_db, hashlib.sha256(token.encode()).hexdigest())
+        assert session is not None
+        assert (session["expires"] - session["created"]).total_seconds() == pytest.approx(3600.0)
 
     def test_session_tokens_are_not_stored_in_the_database(self, web, site_db):
         headers = cookie_of(login(web))
@@ -159,10 +159,10 @@ class TestSessions:
         assert token not in str(list(site_db[sessions.COLLECTION].find()))
 
     def test_a_disabled_user_cannot_log_in(self, web, site_db):
-        [found] = [user for user in users.listing(site_db) if user.name == "some-reader"]
-        users.save(site_db, User(name="leaver", roles=["reader"], password=found.password))
+        [reader] = [user for user in users.listing(site_db) if user.name == "some-reader"]
+        users.save(site_db, User(name="leaver", roles=["reader"], password=reader.password))
         headers = cookie_of(login(web, "leaver"))
-        users.save(site_db, User(name="leaver", roles=["reader"], password=found.password, enabled=False))
+        users.save(site_db, User(name="leaver", roles=["reader"], password=reader.password, enabled=False))
         eventually(
             lambda: {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)} == {401},
             CACHE_TTL + 30,
@@ -276,8 +276,8 @@ class TestPasswords:
                 assert web.get("/api/v1/alarms").status == 200
                 times.append(time.monotonic() - begin)
             done.set()
-        for each in running:
-            each.result()
+        for future in running:
+            future.result()
         assert sorted(times)[10] < 1.0, times
 
     @pytest.mark.long
@@ -285,7 +285,7 @@ class TestPasswords:
         with ThreadPoolExecutor(8) as pool:
             logins = [pool.submit(login, web) for _ in range(8)]
             assert web.get("/api/v1/healthz", None).status == 200
-            answers = [each.result() for each in logins]
+            answers = [future.result() for future in logins]
         assert {answer.status for answer in answers} <= {200, 503}
         assert 200 in {answer.status for answer in answers}
 

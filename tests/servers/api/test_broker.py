@@ -37,9 +37,9 @@ def message(body: bytes = b"{}", exchange: str = EVENTS, key: str = KEY) -> Publ
 @pytest.fixture
 def broker(rabbitmq):
     """A broker client like that of a web server process."""
-    found = AmqpBroker(rabbitmq.settings())
-    yield found
-    found.close()
+    amqp_broker = AmqpBroker(rabbitmq.settings())
+    yield amqp_broker
+    amqp_broker.close()
 
 
 @pytest.fixture(scope="module")
@@ -80,8 +80,8 @@ def test_concurrent_threads_publish_every_message_exactly_once(broker, tap):
 
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(publish, range(40)))
-    found = [body.decode() for _, body in tap.messages()]
-    assert sorted(found) == sorted(f"{number}.{part}" for number in range(40) for part in range(20))
+    bodies = [body.decode() for _, body in tap.messages()]
+    assert sorted(bodies) == sorted(f"{number}.{part}" for number in range(40) for part in range(20))
 
 
 def test_all_threads_share_one_persistent_connection(broker, tap):
@@ -119,8 +119,8 @@ def test_a_failed_message_does_not_fail_concurrent_publishers(broker, tap, monke
         return "sent"
 
     with ThreadPoolExecutor(8) as pool:
-        found = list(pool.map(publish, range(80)))
-    assert found == ["TransportError", "TransportError", "InputError", *["sent"] * 5] * 10
+        outcomes = list(pool.map(publish, range(80)))
+    assert outcomes == ["TransportError", "TransportError", "InputError", *["sent"] * 5] * 10
     assert {int(body) for _, body in tap.messages()} == {number for number in range(80) if number % 8 > 2}
 
 
@@ -166,10 +166,10 @@ def test_an_invalid_message_raises_an_input_error_even_after_a_disconnect(broker
 
 def test_headers_and_message_id_reach_the_consumer(rabbitmq, broker, tap):
     broker.publish([Publication(EVENTS, KEY, b"x", "text/plain", "m-1", {"source": "test", "n": 3})])
-    [found] = tap.raw()
-    assert found.properties["message_id"] == "m-1"
-    assert found.content_type == "text/plain"
-    assert found.headers.items() >= {("source", "test"), ("n", 3)}
+    [delivery] = tap.raw()
+    assert delivery.properties["message_id"] == "m-1"
+    assert delivery.content_type == "text/plain"
+    assert delivery.headers.items() >= {("source", "test"), ("n", 3)}
     assert rabbitmq.pids()
 
 
@@ -258,16 +258,16 @@ class TestFewRights:
         assert len(tap.messages()) == 2
 
     def test_the_restricted_broker_user_can_check_broker_health(self, restricted, tap):
-        found = AmqpBroker(restricted).server()
-        assert (found.error, tap.messages()) == ("", [])
-        assert found.version.startswith(("3.", "4."))
+        server = AmqpBroker(restricted).server()
+        assert (server.error, tap.messages()) == ("", [])
+        assert server.version.startswith(("3.", "4."))
 
     def test_the_health_check_reports_a_missing_exchange(self, rabbitmq, restricted, tap):
         tap.delete_exchange(EVENTS)
-        found = AmqpBroker(restricted).server()
+        server = AmqpBroker(restricted).server()
         tap.open()
-        assert (found.error, found.missing) == ("", (EVENTS,))
-        assert found.version
+        assert (server.error, server.missing) == ("", (EVENTS,))
+        assert server.version
         assert rabbitmq.pids()
 
 

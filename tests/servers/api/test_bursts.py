@@ -71,8 +71,10 @@ def test_a_burst_of_simultaneous_senders_is_fully_accepted(web, tap, senders, re
         for number in range(senders):
             socks.append(stack.enter_context(socket.create_connection((HOST, web.port), timeout=30)))
             socks[-1].sendall(request_of(number))
-        assert Counter(read_response(each)[0] for each in socks) == {status: senders}
-    assert Counter(each["component"] for each in tap.events()) == {f"h{number}": 1 for number in range(senders)}
+        assert Counter(read_response(connection)[0] for connection in socks) == {status: senders}
+    assert Counter(published_event["component"] for published_event in tap.events()) == {
+        f"h{number}": 1 for number in range(senders)
+    }
 
 
 @pytest.mark.parametrize(
@@ -125,7 +127,7 @@ def test_a_failed_publish_returns_503_with_retry_after(tap, sock):
 def test_pipelined_posts_are_published_in_order(tap, sock):
     sock.sendall(b"".join(post(event(n)) for n in range(5)) + post(event(5), more="Connection: close\r\n"))
     assert b"".join(iter(lambda: sock.recv(65536), b"")).count(b"HTTP/1.1 202") == 6
-    assert [each["component"] for each in tap.events()] == [f"h{n}" for n in range(6)]
+    assert [published_event["component"] for published_event in tap.events()] == [f"h{n}" for n in range(6)]
 
 
 def test_expect_100_continue_is_supported(tap, sock):
@@ -139,7 +141,7 @@ def test_expect_100_continue_is_supported(tap, sock):
 def test_a_large_chunked_body_is_read_completely(tap, sock):
     text = "".join(map(str, range(SMALL_POST)))[: 2 * SMALL_POST]
     assert ask(sock, chunked(event(long_output=text)))[0] == 202
-    assert [each["long_output"] for each in tap.events()] == [text]
+    assert [published_event["long_output"] for published_event in tap.events()] == [text]
 
 
 @pytest.mark.parametrize("sent", [post(event() + b"  ")[:-2], chunked(event())[:-5] + b"zz\r\n"], ids=["cut", "broken"])
@@ -172,7 +174,7 @@ def test_a_burst_of_posts_over_tls_is_fully_accepted(tmp_path, rabbitmq, mongodb
             plain = socket.create_connection((HOST, server.port), timeout=60)
             socks.append(stack.enter_context(context.wrap_socket(plain, server_hostname=HOST)))
             assert ask(socks[-1], post(event()))[0] == 202
-        for each in socks:
-            each.sendall(post(event()))
-        assert {read_response(each)[0] for each in socks} == {202}
+        for connection in socks:
+            connection.sendall(post(event()))
+        assert {read_response(connection)[0] for connection in socks} == {202}
     assert len(tap.events()) == 200

@@ -43,9 +43,9 @@ def is_ready(found: dict[str, Any]) -> bool:
 
 
 def status(web: Web) -> dict[str, Any]:
-    [found] = web.get("/api/v1/status").json["data"]
-    assert isinstance(found, dict)
-    return found
+    [report] = web.get("/api/v1/status").json["data"]
+    assert isinstance(report, dict)
+    return report
 
 
 def check(component: str, state: int, **facts: Any) -> dict[str, Any]:
@@ -63,14 +63,14 @@ def check(component: str, state: int, **facts: Any) -> dict[str, Any]:
 def send(web: Web, *events: dict[str, Any]) -> list[str]:
     response = web.post("/api/v1/events", list(events))
     assert response.status == 202, response.data
-    return [each["event_id"] for each in response.json["data"]]
+    return [receipt["event_id"] for receipt in response.json["data"]]
 
 
 def alarm_of(web: Web, component: str, show: str = "all") -> dict[str, Any]:
     """Return the only alarm of a component with its steps, or nothing yet."""
-    found = web.get(f"/api/v1/alarms?component={component}&show={show}").json["data"]
-    assert len(found) <= 1
-    return web.get(f"/api/v1/alarms/{found[0]['_id']}").json["data"][0] if found else {}
+    alarms = web.get(f"/api/v1/alarms?component={component}&show={show}").json["data"]
+    assert len(alarms) <= 1
+    return web.get(f"/api/v1/alarms/{alarms[0]['_id']}").json["data"][0] if alarms else {}
 
 
 def await_items(web: Web, path: str) -> Any:
@@ -140,9 +140,9 @@ def task_of(web: Web, task_id: str) -> dict[str, Any]:
     """Wait for a bulk task to finish, and return it."""
     path = f"/api/v1/alarms/actions/{task_id}"
     eventually(lambda: not web.get(path).json["data"][0]["pending"])
-    (found,) = web.get(path).json["data"]
-    assert isinstance(found, dict)
-    return found
+    (task,) = web.get(path).json["data"]
+    assert isinstance(task, dict)
+    return task
 
 
 def test_a_bulk_action_reports_the_outcome_for_each_alarm(web, component):
@@ -208,7 +208,7 @@ def test_a_duplicate_event_id_is_processed_once(web, component):
     send(web, check(component, 2, event_id=f"last-{component}"))
     listed = f"/api/v1/events?component={component}&sort=received"
     eventually(lambda: len(web.get(listed).json["data"]) == 2)
-    assert [each["_id"] for each in web.get(listed).json["data"]] == [f"once-{component}", f"last-{component}"]
+    assert [event["_id"] for event in web.get(listed).json["data"]] == [f"once-{component}", f"last-{component}"]
     assert len(alarm_of(web, component)["steps"]) <= 2
 
 
@@ -219,9 +219,11 @@ def test_a_posted_check_appears_in_entities_events_and_metrics(web, component):
     eventually(lambda: web.get(f"/api/v1/metrics?entity_id={entity}").json["total"] == 2)
     [(_, value)] = await_items(web, f"metrics/{entity}//var%20log")
     assert value == 3.0
-    assert [each["_id"] for each in await_items(web, f"entities?component={component}&type=resource")] == [entity]
-    [found] = await_items(web, f"events?component={component}")
-    assert (found["_id"], found["entity_id"]) == (event_id, entity)
+    assert [resource["_id"] for resource in await_items(web, f"entities?component={component}&type=resource")] == [
+        entity
+    ]
+    [logged_event] = await_items(web, f"events?component={component}")
+    assert (logged_event["_id"], logged_event["entity_id"]) == (event_id, entity)
 
 
 def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
@@ -231,9 +233,9 @@ def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
     broker.close()
 
     def letters() -> list[dict[str, Any]]:
-        found = web.get("/api/v1/dead-letters?limit=1000").json["data"]
-        whole = [web.get(f"/api/v1/dead-letters/{each['_id']}").json["data"][0] for each in found]
-        return [each for each in whole if component in each["body"]]
+        summaries = web.get("/api/v1/dead-letters?limit=1000").json["data"]
+        whole = [web.get(f"/api/v1/dead-letters/{summary['_id']}").json["data"][0] for summary in summaries]
+        return [dead_letter for dead_letter in whole if component in dead_letter["body"]]
 
     eventually(letters)
     [letter] = letters()
@@ -242,19 +244,22 @@ def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
     assert web.call("POST", f"/api/v1/dead-letters/{letter['_id']}/replay").status == 202
     # The replay fails in the same way, which increments the same dead letter and leaves it unhandled.
     eventually(
-        lambda: [(each["count"], each.get("replays"), "replayed" in each) for each in letters()] == [(2, 1, False)]
+        lambda: (
+            [(dead_letter["count"], dead_letter.get("replays"), "replayed" in dead_letter) for dead_letter in letters()]
+            == [(2, 1, False)]
+        )
     )
 
 
 def test_the_status_lists_the_running_engine_processes_and_their_partitions(web):
-    found = status(web)
-    assert found["healthy"] is True
-    assert {engine["process"] for engine in found["engines"] if engine["alive"]} == {"cleaner", "worker"}
-    assert {(partition["process"], partition["partition"]) for partition in found["partitions"]} == {
+    report = status(web)
+    assert report["healthy"] is True
+    assert {engine["process"] for engine in report["engines"] if engine["alive"]} == {"cleaner", "worker"}
+    assert {(partition["process"], partition["partition"]) for partition in report["partitions"]} == {
         ("worker", 0),
         ("worker", 1),
     }
-    assert {queue["name"] for queue in found["queues"] if queue["exists"]} >= {"Engine_cleaner_events"}
+    assert {queue["name"] for queue in report["queues"] if queue["exists"]} >= {"Engine_cleaner_events"}
 
 
 SEND = "/api/v1/sources/generic/house"

@@ -34,7 +34,7 @@ from tests.support.config_site import (
 from tests.support.web import key_of
 
 # The id "default" is that of the mail server here; each kind of settings has it too.
-BY_ID = {each["id"]: each for each in EVERY_KIND if not each.get("kind", "").endswith("-settings")}
+BY_ID = {document["id"]: document for document in EVERY_KIND if not document.get("kind", "").endswith("-settings")}
 DROP = {"id": "drop", "type": "drop", "pattern": ANY}
 WINDOW = {"kind": "maintenance-window", "hosts": ["db1"], "stop": "2199-01-01T00:00:00Z"}
 ENDED = WINDOW | {"id": "ended", "start": "2020-01-01T00:00:00Z", "stop": "2020-01-02T00:00:00Z"}
@@ -60,7 +60,7 @@ def deeds(plan: Plan) -> list[str]:
 
 
 def reasons(plan: Plan) -> dict[str, str]:
-    return {each.id: each.reason for each in plan.refused}
+    return {rejection.id: rejection.reason for rejection in plan.refused}
 
 
 def trail(web) -> list[dict[str, Any]]:
@@ -68,7 +68,7 @@ def trail(web) -> list[dict[str, Any]]:
 
 
 def test_applying_an_export_of_every_kind_recreates_the_configuration(full, tmp_path, rabbitmq, mongodb):
-    assert {each["kind"] for each in EVERY_KIND} == set(kind_names())
+    assert {document["kind"] for document in EVERY_KIND} == set(kind_names())
     assert full.post("/api/v1/maintenance-windows/paused/comments", {"message": "on: 12:30"}).status == 200
     assert send(full, "apply", [ENDED]).applied
     whole = assert_export_makes_the_same_site(full, tmp_path, rabbitmq, mongodb)
@@ -108,7 +108,7 @@ def test_an_export_has_no_secret_no_ended_window_and_no_private_view(full):
     text = export(full)
     assert [word for word in (*SECRETS, "ended", "private", "rev:", "priority") if word in text] == []
     listed = full.get("/api/v1/config?format=json&kind=table,view").json["data"]
-    assert [each["items"] for each in listed] == [[BY_ID["hosts"]], [BY_ID["critical"] | {"shared": True}]]
+    assert [section["items"] for section in listed] == [[BY_ID["hosts"]], [BY_ID["critical"] | {"shared": True}]]
 
 
 def test_only_an_administrator_can_export_secrets_and_the_export_is_audited(full):
@@ -184,9 +184,9 @@ def test_one_rejected_item_blocks_the_apply_and_each_rejection_has_a_reason(web)
     ]
     items = [DROP, DROP | {"id": "twice"}, *(item for item, _ in expected)]
     for verb in ("plan", "apply"):
-        found = reasons(send(web, verb, items))
-        assert len(found) == len(expected)
-        assert [found[item["id"]] for item, words in expected if words not in found[item["id"]]] == []
+        rejections = reasons(send(web, verb, items))
+        assert len(rejections) == len(expected)
+        assert [rejections[item["id"]] for item, words in expected if words not in rejections[item["id"]]] == []
     assert export(web) == ""
 
 
@@ -215,7 +215,7 @@ def test_an_earlier_export_with_an_unusable_rule_loads_without_it(web, tmp_path,
     assert command.main(["apply", "--skip-rejected", str(tmp_path)]) == 1
     [error] = capsys.readouterr().err.splitlines()
     assert "export.yml: event-filter old: pattern.component" in error
-    assert [each["id"] for each in yaml.safe_load_all(export(web))] == ["drop"]
+    assert [document["id"] for document in yaml.safe_load_all(export(web))] == ["drop"]
 
 
 def test_pruning_deletes_only_kinds_that_are_in_the_file_or_explicitly_requested(full):
@@ -250,19 +250,21 @@ def test_pruning_spares_the_windows_of_others_and_those_that_have_ended(full):
 
 
 def test_applying_each_kind_requires_the_same_rights_as_its_own_endpoints(full):
-    found = reasons(send(full, "apply", [DROP, BY_ID["web-team"], BY_ID["owners"]], "operator"))
-    assert found.keys() == {"drop", "web-team"}
-    assert "event_filters:update" in found["drop"]
+    rejections = reasons(send(full, "apply", [DROP, BY_ID["web-team"], BY_ID["owners"]], "operator"))
+    assert rejections.keys() == {"drop", "web-team"}
+    assert "event_filters:update" in rejections["drop"]
     assert send(full, "apply", [WINDOW | {"id": "mine"}], "operator").applied
     assert "mappers:delete" in reasons(send(full, "plan", [], "operator", prune=True, kinds=["mapper"]))["door"]
     assert reasons(send(full, "plan", [], "operator", prune=True, kinds=["role"])).keys() == {"*"}
-    left_out = {each["kind"] for each in full.get("/api/v1/config").json["data"] if "left_out" in each}
+    left_out = {section["kind"] for section in full.get("/api/v1/config").json["data"] if "left_out" in section}
     assert (left_out, full.get("/api/v1/config?kind=role").status) == ({"report-schedule", "role"}, 403)
 
 
 def test_a_reader_can_detect_drift_but_cannot_guess_secrets_through_a_plan(full):
     assert send(full, "plan", export(full, kind="mail-server,notification-rule"), "reader").unchanged == 3
-    right, wrong = (send(full, "plan", [BY_ID["default"] | {"password": each}], "reader") for each in (SECRETS[0], "x"))
+    right, wrong = (
+        send(full, "plan", [BY_ID["default"] | {"password": password}], "reader") for password in (SECRETS[0], "x")
+    )
     assert right.refused == wrong.refused != []
 
 
@@ -273,7 +275,7 @@ def test_a_scope_limits_the_windows_that_are_seen_and_written(full):
     def ask(method: str, path: str, body: object = None) -> Any:
         return full.call(method, f"/api/v1/config{path}", None, body, headers={"X-Canopsis-Authkey": key}).json["data"]
 
-    assert [each["id"] for each in ask("GET", "?kind=maintenance-window&format=json")[0]["items"]] == ["paused"]
+    assert [window["id"] for window in ask("GET", "?kind=maintenance-window&format=json")[0]["items"]] == ["paused"]
     (plan,) = ask("POST", "/plan", {"items": [BY_ID["sundays"], WINDOW | {"id": "far"}]})
     assert [(change["action"], "scope" in change["reason"]) for change in plan["changes"]] == [("refuse", True)] * 2
     (plan,) = ask("POST", "/plan", {"items": [], "kinds": ["maintenance-window"], "prune": True})
@@ -283,9 +285,9 @@ def test_a_scope_limits_the_windows_that_are_seen_and_written(full):
 def test_apply_rejects_items_of_a_disabled_web_service(tmp_path, rabbitmq, mongodb):
     with empty_site(tmp_path, rabbitmq, mongodb, off="mappers") as (site, _):
         assert "mappers is turned off" in reasons(send(site, "apply", [BY_ID["door"]]))["door"]
-        assert [each["kind"] for each in site.get("/api/v1/config", "admin").json["data"] if "left_out" in each] == [
-            "mapper"
-        ]
+        assert [
+            section["kind"] for section in site.get("/api/v1/config", "admin").json["data"] if "left_out" in section
+        ] == ["mapper"]
 
 
 def test_each_applied_change_is_audited_under_the_right_of_its_kind(full):
@@ -332,7 +334,7 @@ def test_apply_handles_ten_thousand_windows_and_five_thousand_rules(web):
     items += [BY_ID[name] | {"id": f"{name}{number}"} for name in ("owners", "by-chat") for number in range(2500)]
     assert len(send(web, "apply", items).changes) == 15_000
     assert send(web, "plan", export(web)).unchanged == 15_000
-    assert [each for each in trail(web) if str(each["after"]).startswith("left out")] == []
+    assert [entry for entry in trail(web) if str(entry["after"]).startswith("left out")] == []
     assert len(send(web, "apply", [], prune=True, kinds=kind_names()).changes) == 15_000
     assert export(web) == ""
 

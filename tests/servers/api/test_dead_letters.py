@@ -66,13 +66,13 @@ def test_every_dead_letter_can_be_shown_replayed_edited_and_discarded(restricted
     assert restricted_web.call("POST", f"{path}/replay").status == 202
     assert restricted_web.call("POST", f"{path}/replay", body={"body": "mended é"}).status == 202
     assert [body for _, body in tap.messages()] == [b"{}", "mended é".encode()]
-    [found] = restricted_web.get(path).json["data"]
-    assert (found["replayed_by"], found["replays"], found["mended"]) == ("some-admin", 2, True)
+    [dead_letter] = restricted_web.get(path).json["data"]
+    assert (dead_letter["replayed_by"], dead_letter["replays"], dead_letter["mended"]) == ("some-admin", 2, True)
     assert restricted_web.call("POST", f"{path}/discard", body={"comment": "done with"}).status == 200
-    [found] = restricted_web.get(path).json["data"]
-    assert (found["discarded_by"], found["comment"]) == ("some-admin", "done with")
-    assert re.match(r"\d{4}-", found["discarded"])
-    listed = [each["_id"] for each in restricted_web.get("/api/v1/dead-letters?discarded=false").json["data"]]
+    [dead_letter] = restricted_web.get(path).json["data"]
+    assert (dead_letter["discarded_by"], dead_letter["comment"]) == ("some-admin", "done with")
+    assert re.match(r"\d{4}-", dead_letter["discarded"])
+    listed = [row["_id"] for row in restricted_web.get("/api/v1/dead-letters?discarded=false").json["data"]]
     assert letter_id not in listed
 
 

@@ -46,16 +46,16 @@ def test_a_connection_to_a_remote_ldap_server_is_upgraded_to_verified_tls(slapd)
 
 @pytest.mark.parametrize("name", ["127.0.0.1", "127.2"])
 def test_an_ldap_certificate_must_match_the_host_and_have_a_trusted_issuer(slapd, name):
-    found = settings(slapd, f"ldaps://{name}:{slapd.tls_port}", **{"ca_file": ""} if name == HOST else {})
+    ldap_settings = settings(slapd, f"ldaps://{name}:{slapd.tls_port}", **{"ca_file": ""} if name == HOST else {})
     with pytest.raises(LoginServerError):
-        knows(found)
+        knows(ldap_settings)
 
 
 def test_the_next_ldap_server_is_tried_when_one_is_unreachable(slapd):
     gone, there = f"ldaps://{HOST}:1", f"ldaps://{HOST}:{slapd.tls_port}"
-    found = settings(slapd, gone, there)
-    assert knows(found)
-    assert Directory(found).away().keys() == {gone}
+    ldap_settings = settings(slapd, gone, there)
+    assert knows(ldap_settings)
+    assert Directory(ldap_settings).away().keys() == {gone}
 
 
 def people(found: LdapSettings, database: MongoDatabase) -> Ldap:
@@ -75,12 +75,12 @@ def test_the_health_check_reports_invalid_ldap_settings(slapd, database, more, t
 
 def test_ldap_login_works_without_a_search_account(slapd, database):
     own = {"user_dn": f"uid={{name}},{PEOPLE}", "bind_dn": "", "bind_password": "", "roles": (("ops", "operator"),)}
-    found = people(settings(slapd, **own), database)
-    ann = found.check("ann", PASSWORD, None)
+    provider = people(settings(slapd, **own), database)
+    ann = provider.check("ann", PASSWORD, None)
     assert ann is not None
     assert (ann.name, ann.roles) == ("ann", ["operator"])
-    assert [found.check(name, PASSWORD, None) for name in (f"ann,{PEOPLE}", "nobody", "#", " ")] == [None] * 4
-    said = found.server()
+    assert [provider.check(name, PASSWORD, None) for name in (f"ann,{PEOPLE}", "nobody", "#", " ")] == [None] * 4
+    said = provider.server()
     assert said is not None
     assert not said.error
 

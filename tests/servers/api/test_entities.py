@@ -48,7 +48,7 @@ def shown(api, entity_id):
 
 
 def listed(api, search="", role="reader"):
-    return [each["_id"] for each in api.data("GET", "/entities" + (search and f"?q={quote(search)}"), role=role)]
+    return [entity["_id"] for entity in api.data("GET", "/entities" + (search and f"?q={quote(search)}"), role=role)]
 
 
 def stored(api):
@@ -131,7 +131,7 @@ def test_a_host_is_disabled_with_its_services_and_enabled_again(api):
     imported(api, HOSTS)
     api.data("PATCH", path(WEB1), {"enabled": False})
     assert (listed(api, "enabled:no"), listed(api, "enabled:yes")) == ([WEB1, DISK], ["component:sw1"])
-    assert not entities.facts_of(DISK, {each["_id"]: each for each in stored(api)}).enabled
+    assert not entities.facts_of(DISK, {entity["_id"]: entity for entity in stored(api)}).enabled
     api.data("PATCH", path(WEB1), {"enabled": True})
     assert listed(api, "enabled:no") == []
 
@@ -163,7 +163,7 @@ def test_deleting_a_host_removes_its_services_and_comments_permanently(api):
     assert api.call("DELETE", path(WEB1)).status == 403
     api.data("DELETE", path(WEB1), role="admin")
     assert (listed(api), listed(api, "web1")) == (["component:sw1"], [])
-    assert [each["_id"] for each in stored(api) if each.get("deleted") and each["changed"]] == [WEB1, DISK]
+    assert [entity["_id"] for entity in stored(api) if entity.get("deleted") and entity["changed"]] == [WEB1, DISK]
     [again] = api.data("POST", "/entities", {"component": "web1"})
     assert (again.get("team"), again["parents"], api.data("GET", path(WEB1, "/comments"))) == (None, [], [])
 
@@ -266,7 +266,7 @@ def test_bad_rows_can_be_skipped_also_in_a_large_file(api, monkeypatch):
     text = "Name,Active,Site\na,yes,lyon\n,yes,\nb,perhaps,\na,yes,nice\nshort\nc,yes,\n"
     assert send(api, text).json["can_skip"]
     [report] = send(api, text, "skip_bad_rows=true").json["data"]
-    assert [each[:6] for each in report["skipped"]] == ["line 3", "line 4", "line 5", "line 6"]
+    assert [reason[:6] for reason in report["skipped"]] == ["line 3", "line 4", "line 5", "line 6"]
     for number in range(1, report["batches"] + 1):
         api.data("POST", f"/entity-imports/{report['id']}/batches/{number}", role="admin")
     assert (listed(api), listed(api, "infos.site:lyon")) == (["component:a", "component:c"], ["component:a"])
@@ -326,8 +326,8 @@ def test_a_full_import_of_parents_removes_only_the_parents_it_added_earlier(api)
     assert listed(api, "parent:sw1") == ["component:gone", "component:moved"]
     report = imported(api, hosts(moved="sw2", **{"by-hand": "null"}), "origin=nagios&whole=true")
     assert outcomes(report) == {"component:moved": "changed", "component:gone": "changed", "component:sw2": "made"}
-    left = [shown(api, f"component:{each}") for each in ("moved", "gone", "by-hand")]
-    assert [(each.get("team"), each["parents"]) for each in left] == [
+    left = [shown(api, f"component:{name}") for name in ("moved", "gone", "by-hand")]
+    assert [(entity.get("team"), entity["parents"]) for entity in left] == [
         ("web", ["component:sw2"]),
         ("db", []),
         (None, ["component:sw0"]),
@@ -411,7 +411,7 @@ def test_the_command_edits_shows_and_deletes_entities(api, run):
     row = "web1/disk /50% resource disabled web sw1 a,b rack=7 team=x"
     assert run("list", "type:resource")[1].splitlines()[1].split() == row.split()
     words = " ".join(run("show", DISK)[1].split())
-    assert all(each in words for each in ("infos.team x pinned", "team web from its host", "some-admin: slow"))
+    assert all(phrase in words for phrase in ("infos.team x pinned", "team web from its host", "some-admin: slow"))
     assert run("set", "web1", "paris")[0] == 2
     assert run("enable", "web1") == (0, f"{WEB1}: enabled\n")
     assert (run("delete", "web1")[0], run("show", "web1")[0]) == (0, 1)

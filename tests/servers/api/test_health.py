@@ -82,20 +82,20 @@ def engines(web, rabbitmq, mongodb, site_db):
     assert site_db.name
     write_files(web.prefix, rabbitmq, mongodb, {"amqp2engines.conf": SHORT_CHAIN, "amqp.conf": _AMQP})
     site_db.leases.delete_many({})
-    found = Engines(web.prefix)
-    found.start("cleaner", "worker")
+    running_engines = Engines(web.prefix)
+    running_engines.start("cleaner", "worker")
     try:
         eventually(lambda: status(web)["healthy"])
-        yield found
+        yield running_engines
     finally:
-        found.end()
+        running_engines.end()
 
 
 def status(web: Web) -> dict[str, Any]:
-    [found] = web.get("/api/v1/status").json["data"]
-    assert found["healthy"] is all(problem["severity"] == "warning" for problem in found["problems"])
-    assert isinstance(found, dict)
-    return found
+    [report] = web.get("/api/v1/status").json["data"]
+    assert report["healthy"] is all(problem["severity"] == "warning" for problem in report["problems"])
+    assert isinstance(report, dict)
+    return report
 
 
 def problems(web: Web) -> dict[str, tuple[str, str]]:
@@ -116,10 +116,10 @@ def ready(web: Web) -> tuple[int, list[str]]:
 
 def test_a_fully_running_site_is_healthy_and_its_queues_have_consumers(web, engines):
     assert engines.running
-    found = status(web)
-    assert (found["healthy"], found["state"], found["problems"]) == (True, "well", [])
-    assert all(queue["consumers"] > 0 for queue in found["queues"])
-    assert {queue["name"] for queue in found["queues"]} >= {"Engine_cleaner_events", "Engine_dead_letters"}
+    report = status(web)
+    assert (report["healthy"], report["state"], report["problems"]) == (True, "well", [])
+    assert all(queue["consumers"] > 0 for queue in report["queues"])
+    assert {queue["name"] for queue in report["queues"]} >= {"Engine_cleaner_events", "Engine_dead_letters"}
     eventually(lambda: ready(web) == (200, []))
 
 
@@ -149,9 +149,9 @@ def test_a_site_is_unhealthy_while_a_partition_has_no_worker(web, engines):
         return bool(seen[-1]["healthy"])
 
     eventually(well)
-    for each in seen:
-        held = {partition["partition"] for partition in each["partitions"]}
-        assert each["healthy"] is False or held == PARTITIONS
+    for report in seen:
+        held = {partition["partition"] for partition in report["partitions"]}
+        assert report["healthy"] is False or held == PARTITIONS
     assert seen[0]["healthy"] is False
 
 
@@ -255,10 +255,10 @@ def test_a_frozen_or_dead_process_is_reported_until_its_host_is_removed(web, eng
 
 
 def _long_ago(db: Store) -> Any:
-    (found,) = db.leases.aggregate(
+    (row,) = db.leases.aggregate(
         [{"$limit": 1}, {"$set": {"then": {"$dateSubtract": {"startDate": "$$NOW", "unit": "minute", "amount": 5}}}}]
     )
-    return found["then"]
+    return row["then"]
 
 
 def test_the_status_reports_a_pending_migration(web, engines, site_db):

@@ -21,14 +21,14 @@ EVENTS = "/api/v1/events"
 
 
 def event(**facts: Any) -> dict[str, Any]:
-    found = {
+    fields = {
         "connector": "shell",
         "connector_name": "t",
         "event_type": "check",
         "component": "web1",
         "state": 2,
     } | facts
-    return {name: value for name, value in found.items() if value is not ...}
+    return {name: value for name, value in fields.items() if value is not ...}
 
 
 def text(**facts: str) -> bytes:
@@ -129,15 +129,15 @@ def test_the_good_events_of_a_list_are_published(web, tap):
     sent = [event(event_id="a"), event(state=9), event(event_id="a", state=0), event(event_id="d")]
     response = web.post(EVENTS, sent)
     assert response.status == 207
-    assert [each["status"] for each in response.json["data"]] == ["accepted", "refused", "refused", "accepted"]
-    assert [each["event_id"] for each in tap.events()] == ["a", "d"]
+    assert [receipt["status"] for receipt in response.json["data"]] == ["accepted", "refused", "refused", "accepted"]
+    assert [published_event["event_id"] for published_event in tap.events()] == ["a", "d"]
     assert web.post(f"{EVENTS}?atomic=true", sent).status == 400
     assert tap.messages() == []
 
 
 def test_a_body_with_a_byte_order_mark_is_accepted(web, tap):
     assert web.post(EVENTS, b"\xef\xbb\xbf" + text()).status == 202
-    assert [each["component"] for each in tap.events()] == ["web1"]
+    assert [published_event["component"] for published_event in tap.events()] == ["web1"]
 
 
 @pytest.mark.parametrize("name", BAD)
@@ -178,14 +178,14 @@ def test_a_posted_event_is_published_with_its_routing_key(web, tap):
 def test_a_list_of_events_is_published_in_order(web, tap):
     response = web.post(EVENTS, [event(event_id=f"e{n}", component=f"c{n}") for n in range(500)])
     assert response.status == 202
-    assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(500)]
+    assert [published_event["event_id"] for published_event in tap.events()] == [f"e{n}" for n in range(500)]
 
 
 def test_every_event_of_a_large_list_is_published(web, tap):
     sent = [event(event_id=f"e{n}", output="x" * 3000) for n in range(4000)]
     # On a slow disk this can exceed the API's timeout, so discard the messages of a failed attempt and retry.
     eventually(lambda: tap.events() is not None and web.post(EVENTS, sent).status == 202)
-    assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(4000)]
+    assert [published_event["event_id"] for published_event in tap.events()] == [f"e{n}" for n in range(4000)]
 
 
 def test_a_legacy_form_encoded_event_is_published(web, tap):

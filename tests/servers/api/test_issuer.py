@@ -29,9 +29,9 @@ UNKNOWN = (
 
 @pytest.fixture(name="issuer")
 def running_issuer():
-    found = Issuer()
-    with found.running():
-        yield found
+    server = Issuer()
+    with server.running():
+        yield server
 
 
 def make_provider(issuer: Issuer, database: MongoDatabase, **more: Any) -> OpenIdConnect:
@@ -60,9 +60,9 @@ class TestKeys:
 
     def test_signing_keys_of_an_unknown_type_or_curve_are_ignored(self, issuer, database):
         issuer.key_set = {"keys": [*UNKNOWN, *issuer.shown_key()["keys"]]}
-        found = make_provider(issuer, database)
-        assert login(issuer, found).name == "ann"
-        assert not found.server().error
+        provider = make_provider(issuer, database)
+        assert login(issuer, provider).name == "ann"
+        assert not provider.server().error
 
     @pytest.mark.parametrize(
         "shown",
@@ -76,10 +76,10 @@ class TestKeys:
     )
     def test_an_issuer_without_a_usable_signing_key_gives_an_error_that_recommends_rsa(self, issuer, database, shown):
         issuer.key_set = shown
-        found = make_provider(issuer, database)
-        status, text = refusal(issuer, found)
+        provider = make_provider(issuer, database)
+        status, text = refusal(issuer, provider)
         assert (status, "choose an RSA key (RS256)" in text) == (503, True)
-        assert "choose an RSA key (RS256)" in found.server().error
+        assert "choose an RSA key (RS256)" in provider.server().error
 
 
 @pytest.mark.parametrize("offers", [(), ("private_key_jwt", "client_secret_basic"), ("client_secret_post",)], ids=str)
@@ -100,8 +100,8 @@ class TestEntraId:
         assert (status, "more groups" in text, "app roles" in text) == (403, True, True)
 
     def test_app_roles_still_apply_during_a_group_overage(self, issuer, database):
-        found = make_provider(issuer, database, groups="roles", roles=(("operations", "admin"),))
-        assert login(issuer, found).roles == ["admin"]
+        provider = make_provider(issuer, database, groups="roles", roles=(("operations", "admin"),))
+        assert login(issuer, provider).roles == ["admin"]
 
     def test_a_group_overage_is_ignored_when_no_role_depends_on_groups(self, issuer, database):
         assert login(issuer, make_provider(issuer, database, roles=(), default_role="reader")).roles == ["reader"]
@@ -128,8 +128,8 @@ class TestGoogle:
 
     def test_an_unverified_email_address_grants_no_role(self, issuer, database):
         issuer.person |= {"email_verified": "false", "preferred_username": "ann"}
-        found = make_provider(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
-        assert login(issuer, found).roles == ["reader"]
+        provider = make_provider(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
+        assert login(issuer, provider).roles == ["reader"]
 
     def test_a_login_without_groups_is_denied_with_a_hint_about_default_role(self, issuer, database):
         status, text = refusal(issuer, make_provider(issuer, database))

@@ -33,18 +33,18 @@ def connections(web: Web, *sent: bytes) -> Iterator[list[socket.socket]]:
     """Open connections, each of which sends what is given and then nothing more."""
     with contextlib.ExitStack() as stack:
         opened = [stack.enter_context(socket.create_connection((HOST, web.port), timeout=30)) for _ in sent]
-        for each, data in zip(opened, sent, strict=True):
-            each.sendall(data)
+        for sock, data in zip(opened, sent, strict=True):
+            sock.sendall(data)
         yield opened
 
 
 def until_end(raw: socket.socket) -> bytes:
     """Read until the server closes the connection."""
-    found = b""
+    received = b""
     with contextlib.suppress(ConnectionResetError):
         while part := raw.recv(65536):
-            found += part
-    return found
+            received += part
+    return received
 
 
 def peaks(web: Web) -> list[int]:
@@ -138,7 +138,7 @@ def test_readers_of_large_pages_keep_memory_bounded(web, site_db):
     read, after = [], ""
     while after is not None:
         page = web.get(path + (f"&after={quote(after, safe='')}" if after else "")).json
-        read += [each["timestamp"] - START for each in page["data"]]
+        read += [event["timestamp"] - START for event in page["data"]]
         after = page.get("next")
     assert read == [float(n) for n in range(10, 90)]
     assert max(peaks(web)) < 500 * MIB

@@ -82,14 +82,14 @@ def hosts(tmp_path_factory, mongodb, site_db, conf):
     """Three web hosts over one database; nothing here needs a broker."""
     assert site_db.name
     files = {**FILES, "webserver.conf": conf}
-    found = [Web(tmp_path_factory.mktemp(f"web{number}"), files=files) for number in range(3)]
+    web_servers = [Web(tmp_path_factory.mktemp(f"web{number}"), files=files) for number in range(3)]
     nobody = RabbitMQ(tmp_path_factory.mktemp("no-broker"))
     with ThreadPoolExecutor(3) as pool:
-        list(pool.map(lambda web: web.start(nobody, mongodb), found))
+        list(pool.map(lambda web: web.start(nobody, mongodb), web_servers))
     with ExitStack() as stack:
-        for web in found:
+        for web in web_servers:
             stack.callback(web.stop)
-        yield found
+        yield web_servers
 
 
 @pytest.fixture(autouse=True)
@@ -120,9 +120,9 @@ class TestDirectory:
         assert [web.call("GET", "/api/v1/me", None, headers=cookie).json["data"][0]["name"] for web in hosts] == [
             "ann"
         ] * 3
-        found = users.get(site_db, "ann")
-        assert found is not None
-        assert (found.source, found.full_name, found.mail) == ("ldap", "Ann Example", "ann@example.org")
+        user = users.get(site_db, "ann")
+        assert user is not None
+        assert (user.source, user.full_name, user.mail) == ("ldap", "Ann Example", "ann@example.org")
 
     @pytest.mark.parametrize(("name", "password"), [("ann", "wrong"), ("ann", ""), ("*", PASSWORD), ("a)(uid=*", "x")])
     def test_wrong_passwords_and_ldap_filter_injection_are_rejected(self, hosts, name, password):
@@ -142,9 +142,9 @@ class TestDirectory:
 
     def test_a_locally_disabled_user_cannot_log_in_through_ldap(self, hosts, site_db):
         assert login(hosts[0], "ann").status == 200
-        found = users.get(site_db, "ann")
-        assert found is not None
-        users.save(site_db, msgspec.structs.replace(found, enabled=False))
+        user = users.get(site_db, "ann")
+        assert user is not None
+        users.save(site_db, msgspec.structs.replace(user, enabled=False))
         assert login(hosts[1], "ann").status == 401
 
     def test_a_recreated_ldap_user_with_the_same_name_cannot_take_over_the_account(self, hosts, directory):
@@ -192,9 +192,9 @@ class TestRedirects:
         browser = Browser()
         back = browser.leave(hosts[0], provider, "/alarms?state=2")
         assert browser.get(hosts[1], back) == (303, "/alarms?state=2")
-        found = browser.me(hosts[2])
-        assert found is not None
-        assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "session")
+        user = browser.me(hosts[2])
+        assert user is not None
+        assert (user["name"], user["roles"], user["via"]) == ("ann", ["operator"], "session")
 
     def test_an_sso_login_is_recorded_in_the_audit_trail(self, hosts, provider, site_db):
         browser = Browser()
@@ -300,19 +300,19 @@ class TestIssuer:
         issuer.person = issuer.person | {"preferred_username": "ann-married"}
         browser = Browser()
         assert browser.login(hosts[0], "oidc") == 303
-        found = browser.me(hosts[0])
-        assert found is not None
-        assert found["name"] == "ann"
+        user = browser.me(hosts[0])
+        assert user is not None
+        assert user["name"] == "ann"
         issuer.person = issuer.person | {"sub": "2", "preferred_username": "ann"}
         assert Browser().login(hosts[0], "oidc") == 403
 
 
 def test_a_proxy_header_authenticates_the_user(hosts):
-    found = hosts[0].call("GET", "/api/v1/me", None, headers={"X-Remote-User": "pat"}).json["data"][0]
-    assert (found["name"], found["roles"], found["via"]) == ("pat", ["reader"], "header")
+    user = hosts[0].call("GET", "/api/v1/me", None, headers={"X-Remote-User": "pat"}).json["data"][0]
+    assert (user["name"], user["roles"], user["via"]) == ("pat", ["reader"], "header")
 
 
 def test_the_login_endpoint_lists_the_available_methods(hosts):
-    found = {each["name"]: each["url"] for each in hosts[0].call("GET", "/api/v1/login", None).json["data"]}
-    assert found["ldap"] == found["local"] == "/api/v1/login"
-    assert found["oidc"] == "/api/v1/login/oidc"
+    urls = {provider["name"]: provider["url"] for provider in hosts[0].call("GET", "/api/v1/login", None).json["data"]}
+    assert urls["ldap"] == urls["local"] == "/api/v1/login"
+    assert urls["oidc"] == "/api/v1/login/oidc"

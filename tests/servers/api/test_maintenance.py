@@ -35,12 +35,12 @@ def put(site, name, window, role="operator"):
 
 
 def ids(site, query="", role="reader"):
-    return [each["id"] for each in site.data("GET", f"{PATH}?{query}", role=role)]
+    return [window["id"] for window in site.data("GET", f"{PATH}?{query}", role=role)]
 
 
 def periods(site, since, until, role="reader"):
-    found = site.data("GET", f"/maintenance-periods?from={since}&to={until}", role=role)
-    return [(each["window"], each["start"], each["stop"]) for each in found]
+    listed_periods = site.data("GET", f"/maintenance-periods?from={since}&to={until}", role=role)
+    return [(period["window"], period["start"], period["stop"]) for period in listed_periods]
 
 
 def test_a_created_window_gets_defaults_for_omitted_fields(site):
@@ -64,15 +64,19 @@ def test_replacing_a_window_keeps_its_omitted_start_requester_and_comments(site,
     site.now += 600
     sent = ONCE | {"id": "w", "reason": "new", "requested_by": ""}
     site.data("PUT", *((PATH, {"data": [sent]}) if several else (f"{PATH}/w", sent)), role="admin")
-    [found] = site.data("GET", f"{PATH}/w")
-    assert (found["reason"], found["start"], found["requested_by"]) == ("new", "2026-03-25T12:00:00Z", "some-operator")
-    assert found["comments"] == [{"author": "some-operator", "message": "begun", "t": NOW}]
+    [window] = site.data("GET", f"{PATH}/w")
+    assert (window["reason"], window["start"], window["requested_by"]) == (
+        "new",
+        "2026-03-25T12:00:00Z",
+        "some-operator",
+    )
+    assert window["comments"] == [{"author": "some-operator", "message": "begun", "t": NOW}]
 
 
 def test_the_oldest_comment_is_dropped_at_the_comment_limit(site):
-    put(site, "w", ONCE | {"comments": [{"author": "a", "message": str(each), "t": 1} for each in range(200)]})
-    [found] = site.data("POST", f"{PATH}/w/comments", {"message": "last"})
-    assert [comment["message"] for comment in found["comments"]] == [*map(str, range(1, 200)), "last"]
+    put(site, "w", ONCE | {"comments": [{"author": "a", "message": str(number), "t": 1} for number in range(200)]})
+    [window] = site.data("POST", f"{PATH}/w/comments", {"message": "last"})
+    assert [comment["message"] for comment in window["comments"]] == [*map(str, range(1, 200)), "last"]
 
 
 def test_windows_can_be_filtered_and_ordered_by_when_they_run(site):
@@ -83,7 +87,7 @@ def test_windows_can_be_filtered_and_ordered_by_when_they_run(site):
     put(site, "off", ONCE | {"start": "2026-03-25T11:00:00Z", "stop": "2026-03-25T13:00:00Z", "enabled": False})
     assert ids(site) == ["nightly", "later", "running", "off", "over"]
     assert ids(site, "when=current") == ["nightly", "off", "running", "later"]
-    assert [ids(site, f"when={each}") for each in ("active", "upcoming", "ended")] == [
+    assert [ids(site, f"when={when}") for when in ("active", "upcoming", "ended")] == [
         ["running"],
         ["nightly", "later"],
         ["over"],
@@ -103,7 +107,7 @@ def test_queries_do_not_scan_ended_windows(site, db):
     assert periods(site, "2026-03-01T00:00:00Z", "2026-03-02T00:00:00Z") != []
     db.command("profile", 0)
     reads = db["system.profile"].with_options(read_concern=type(db.read_concern)()).find({"ns": f"{db.name}.rules"})
-    assert 0 < max(each.get("docsExamined", 0) for each in reads) < 20
+    assert 0 < max(read.get("docsExamined", 0) for read in reads) < 20
 
 
 @pytest.mark.parametrize(
@@ -201,14 +205,14 @@ def hosts(db):
     ],
 )
 def test_the_window_preview_counts_the_covered_hosts_entities_and_alarms(site, covers, names, entities, alarms):
-    [found] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, "reader")
-    assert (found["hosts"], found["entities"], found["exact"]) == (
+    [coverage] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, "reader")
+    assert (coverage["hosts"], coverage["entities"], coverage["exact"]) == (
         {"total": len(names), "names": names},
         entities,
         True,
     )
-    assert [each["_id"] for each in found["alarms"]["items"]] == alarms
-    assert (found["alarms"]["total"], found["alarms"]["critical"]) == (len(alarms), int("a1" in alarms))
+    assert [alarm["_id"] for alarm in coverage["alarms"]["items"]] == alarms
+    assert (coverage["alarms"]["total"], coverage["alarms"]["critical"]) == (len(alarms), int("a1" in alarms))
 
 
 @pytest.fixture
@@ -230,9 +234,9 @@ def network(db):
 
 
 def preview_behind(site, covers, role="reader"):
-    [found] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, role)
-    assert all(each["total"] == len(each["names"]) for each in found["behind"].values())
-    return found["behind"]["hosts"]["names"] + found["behind"]["services"]["names"]
+    [coverage] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, role)
+    assert all(group["total"] == len(group["names"]) for group in coverage["behind"].values())
+    return coverage["behind"]["hosts"]["names"] + coverage["behind"]["services"]["names"]
 
 
 @pytest.mark.usefixtures("network")
@@ -271,9 +275,20 @@ def test_the_preview_lists_only_dependent_entities_within_the_users_scope(site):
 @pytest.mark.usefixtures("hosts")
 def test_the_preview_lists_unknown_hosts_and_upcoming_periods_without_saving(site):
     window = NIGHTLY | {"hosts": ["web1", "wbe2", "web3"], "entities": ["resource:web1/dsik"]}
-    [found] = site.data("POST", f"{PATH}/preview", window)
-    assert found["unknown"] == {"total": 3, "names": ["wbe2", "web3", "resource:web1/dsik"]}
-    assert [(period["stop"] - period["start"]) / 3600 for period in found["periods"]] == [8, 8, 8, 7, 8, 8, 8, 8, 8, 8]
+    [coverage] = site.data("POST", f"{PATH}/preview", window)
+    assert coverage["unknown"] == {"total": 3, "names": ["wbe2", "web3", "resource:web1/dsik"]}
+    assert [(period["stop"] - period["start"]) / 3600 for period in coverage["periods"]] == [
+        8,
+        8,
+        8,
+        7,
+        8,
+        8,
+        8,
+        8,
+        8,
+        8,
+    ]
     assert ids(site) == []
 
 

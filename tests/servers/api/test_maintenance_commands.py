@@ -45,7 +45,7 @@ def site(database, db, monkeypatch):
     made.add_role("db", ["*:*"], ["db*"])
     host = {"_id": "component:web1", "type": "component", "name": "web1", "component": "web1", "team": "shop"}
     disk = {"_id": "resource:web1/disk", "type": "resource", "name": "disk", "component": "web1"}
-    db.entities.insert_many([each | {"created": NOW - 100 * HOUR} for each in (host, disk)])
+    db.entities.insert_many([entity | {"created": NOW - 100 * HOUR} for entity in (host, disk)])
     return made
 
 
@@ -112,7 +112,7 @@ def test_a_window_in_the_past_is_not_saved(run):
 
 
 def outcomes(run, file, *more):
-    return [each["outcome"] for each in json.loads(run("maintenance", "import", str(file), *more, "--json")[1])]
+    return [entry["outcome"] for entry in json.loads(run("maintenance", "import", str(file), *more, "--json")[1])]
 
 
 def test_a_calendar_is_imported_changed_exported_and_imported_again(run, site, tmp_path):
@@ -124,7 +124,7 @@ def test_a_calendar_is_imported_changed_exported_and_imported_again(run, site, t
     assert outcomes(run, file, "web1") == ["unchanged"] * 3
     file.write_text(SERIES.replace("RDATE:20260401T100000Z\n", ""))
     assert outcomes(run, file, "web1") == ["unchanged", "unchanged", "replaced"]
-    assert [each["start"] for each in site.data("GET", f"/maintenance-periods?to={NOW + 240 * HOUR}")] == [
+    assert [period["start"] for period in site.data("GET", f"/maintenance-periods?to={NOW + 240 * HOUR}")] == [
         at("2026-03-29T20:00:00Z")
     ]
     run("maintenance", "add", "web1/disk", "--for", "1h", "--repeat", "weekdays", "--except", "2026-04-01/2026-04-09")
@@ -151,7 +151,7 @@ def test_an_ended_window_stays_ended_until_its_event_changes(site, rule):
     again = import_event(site, event)
     assert (again["outcome"], "ended or changed" in again.get("reason", "")) == ("unchanged", True)
     import_event(site, event, hosts=["web2"])
-    assert [(each["active"], each["hosts"]) for each in site.data("GET", path)] == [(False, ["web2"])]
+    assert [(window["active"], window["hosts"]) for window in site.data("GET", path)] == [(False, ["web2"])]
     import_event(site, event.replace("P1D", "P2D"))
     assert site.data("GET", path)[0]["active"]
 
@@ -163,7 +163,7 @@ def test_an_ended_window_stays_ended_until_its_event_changes(site, rule):
 def test_an_older_version_of_an_event_is_ignored(site, newer, starts):
     import_event(site, f"SEQUENCE:3 {newer}")
     older = import_event(site, "SEQUENCE:1 DTSTART:20260326T220000Z DURATION:PT1H")
-    assert [each["start"] for each in site.data("GET", "/maintenance-periods")] == starts
+    assert [period["start"] for period in site.data("GET", "/maintenance-periods")] == starts
     assert "newer version" in older["reason"]
 
 
@@ -189,8 +189,8 @@ def test_a_scope_limits_calendars_and_availability(site):
     for path in ("/maintenance-calendar?id=w", "/availability?entity_id=component:web1"):
         assert site.call("GET", path, role="db").status == 404
     for content in (whole, SERIES):
-        found = site.data("POST", "/maintenance-calendar", {"content": content, "hosts": ["web1"]}, "db")
-        assert {each["outcome"] for each in found} == {"refused"}
+        entries = site.data("POST", "/maintenance-calendar", {"content": content, "hosts": ["web1"]}, "db")
+        assert {entry["outcome"] for entry in entries} == {"refused"}
 
 
 def step(hours_ago, kind, value):
@@ -226,9 +226,9 @@ def test_availability_excludes_maintenance_time_with_or_without_an_open_alarm(ru
     assert " ".join(run("availability", "web1/disk")[1].splitlines()[1].split()) == (
         "web1/disk 81.250 % 2d17h 10h 5h 0s 20h 0s Sat 2026-03-21 09:00 to Wed 2026-03-25 13:00 CET (4d4h)"
     )
-    [found] = json.loads(run("availability", "web1/disk", "--from", "35h", "--down", "critical", "--json")[1])
-    assert [found["seconds"][name] / HOUR for name in ("warning", "maintenance")] == [10, 7.5]
-    assert (found["availability"], found["exact"]) == (1, True)
+    [report] = json.loads(run("availability", "web1/disk", "--from", "35h", "--down", "critical", "--json")[1])
+    assert [report["seconds"][name] / HOUR for name in ("warning", "maintenance")] == [10, 7.5]
+    assert (report["availability"], report["exact"]) == (1, True)
 
 
 def test_adding_editing_or_deleting_a_window_leaves_past_availability_as_it_was(site, db):
@@ -248,15 +248,15 @@ def test_adding_editing_or_deleting_a_window_leaves_past_availability_as_it_was(
 
 def test_an_entity_without_history_is_measured_from_now(site, db):
     db.entities.update_many({}, {"$set": {"created": NOW}})
-    [found] = site.data("GET", "/availability?entity_id=component:web1")
-    assert (found["from"], set(found["shares"].values()), found["availability"]) == (NOW, {0}, None)
+    [report] = site.data("GET", "/availability?entity_id=component:web1")
+    assert (report["from"], set(report["shares"].values()), report["availability"]) == (NOW, {0}, None)
 
 
 @pytest.mark.usefixtures("history")
 def test_an_availability_query_that_times_out_returns_a_shorter_range_marked_inexact(site, monkeypatch):
     monkeypatch.setattr(route, "TIME_LIMIT", 0.0)
-    [found] = site.data("GET", "/availability?entity_id=resource:web1/disk")
-    assert (found["from"], found["exact"]) == (NOW - 20 * HOUR, False)
+    [report] = site.data("GET", "/availability?entity_id=resource:web1/disk")
+    assert (report["from"], report["exact"]) == (NOW - 20 * HOUR, False)
 
 
 @pytest.mark.parametrize(

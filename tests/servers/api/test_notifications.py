@@ -14,9 +14,9 @@ RULE: dict[str, Any] = {"id": "r", "pattern": {"state": 2}, "on": ["opened"], "n
 
 def test_rule_secrets_are_stored_but_masked_in_responses(web, site_db):
     def stored() -> Any:
-        found = rules.get(site_db, "notification-rule", "r")
-        assert found is not None
-        return found["settings"]
+        rule = rules.get(site_db, "notification-rule", "r")
+        assert rule is not None
+        return rule["settings"]
 
     made = web.call("POST", PATH, "admin", RULE | {"settings": SETTINGS})
     assert (made.status, stored()) == (201, SETTINGS)
@@ -75,4 +75,4 @@ def test_the_mail_server_is_set_once_for_the_site(web, site_db):
     assert rules.get(site_db, "mail-server", "default").items() >= {"password": "S3CRET", "port": 587}.items()
     assert web.call("POST", PATH, "admin", rule).status == 201
     assert web.call("DELETE", place, "admin").json["detail"].endswith("First remove it from notification rule m.")
-    assert [web.call("DELETE", each, "admin").status for each in (f"{PATH}/m", place)] == [200, 200]
+    assert [web.call("DELETE", path, "admin").status for path in (f"{PATH}/m", place)] == [200, 200]

@@ -98,7 +98,7 @@ def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
     other = {"contact": "bob", "by": "bob"} | TONIGHT
     monkeypatch.setattr(rotas, "prune_overrides", overtaken)
     site.data("POST", OVERRIDES, TONIGHT)
-    assert [each["contact"] for each in site.data("GET", OVERRIDES)] == ["bob", "some-operator"]
+    assert [override["contact"] for override in site.data("GET", OVERRIDES)] == ["bob", "some-operator"]
 
 
 @pytest.mark.parametrize(
@@ -242,9 +242,14 @@ def test_the_command_exports_shifts_and_imports_them_into_an_empty_rota(run, sit
         code, lines = run("import", "copy", str(file), "--days", "14", "--name", "Bobby=bob")
         assert (code, lines[-1]) == (0, "shifts saved: 3")
     assert site.data("GET", "/rotas/copy")[0]["rev"] == 2
-    assert [each["contacts"] for each in site.data("GET", "/rotas/copy/shifts")] == [["alice"], ["bob"], ["alice"], []]
+    assert [shift["contacts"] for shift in site.data("GET", "/rotas/copy/shifts")] == [
+        ["alice"],
+        ["bob"],
+        ["alice"],
+        [],
+    ]
     assert run("remove", "copy", "imported")[0] == 0
-    assert [each["reason"] for each in site.data("GET", "/rotas/copy/shifts")] == ["gap"]
+    assert [shift["reason"] for shift in site.data("GET", "/rotas/copy/shifts")] == ["gap"]
 
 
 def test_an_absence_covers_the_shifts_as_first_and_second_in_every_rota(run, site):
@@ -381,7 +386,7 @@ def test_a_team_sees_only_its_own_rota_and_people(teams):
             200,
             404,
         ]
-    assert [each["id"] for each in teams.data("GET", "/rotas", role="viewer")] == ["ops"]
+    assert [rota["id"] for rota in teams.data("GET", "/rotas", role="viewer")] == ["ops"]
     assert teams.data("GET", "/rotas", role="part") == []
 
 
@@ -390,7 +395,9 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
     [added] = teams.data("POST", "/rotas/foreign-rota/overrides", override)
     before = teams.data("GET", "/rotas/foreign-rota")
     teams.data("PATCH", "/rotas/ops", {"members": ["alice", "some-operator"]}, "lead")
-    assert {each["rota"] for each in teams.data("POST", "/absences", override, "lead")} == {"ops"}
+    assert {created_override["rota"] for created_override in teams.data("POST", "/absences", override, "lead")} == {
+        "ops"
+    }
     teams.data("POST", OVERRIDES, override, "lead")
     denied = [
         ("PUT", "/rotas/foreign-rota", {}),
@@ -405,7 +412,7 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
         ("PATCH", "/rotas/ops", {"announce": ["team:dba"]}),
         ("POST", OVERRIDES, override | {"contact": "foreign-person"}),
     ]
-    assert [each for each in denied if teams.call(*each, "lead").status not in (403, 404)] == []
+    assert [request for request in denied if teams.call(*request, "lead").status not in (403, 404)] == []
     assert teams.call("PATCH", "/rotas/ops", {"every": "1d"}, "viewer").status == 403
     teams.call("PUT", "/rotas", {"data": [{"id": "foreign-rota"}]}, "lead")
     teams.call("POST", "/config/apply", {"items": [{"kind": "rota", "id": "foreign-rota"}]}, "lead")
@@ -448,7 +455,7 @@ def test_a_replaced_contact_can_be_deleted_and_nobody_elses_turn_moves(run, site
     path = "/contacts/alice/references"
     assert "cycle" in refusal(site, "PUT", path, {"replacement": "desk"})
     assert site.call("PUT", path, {"replacement": "bob"}).status == 403
-    assert run("replace", "alice")[1][1:-1] == sorted(f"{each['kind']} | {each['id']}" for each in items)
+    assert run("replace", "alice")[1][1:-1] == sorted(f"{reference['kind']} | {reference['id']}" for reference in items)
 
     site.data("PUT", path, {"replacement": "some-operator"}, "admin")
     site.data("DELETE", "/contacts/alice", role="admin")
@@ -474,7 +481,9 @@ def test_users_choose_their_reminders_and_a_configuration_keeps_them(site):
 
 def test_readiness_finds_gaps_and_people_without_a_working_channel(run, site):
     def findings():
-        return [(each["rota"], each["reason"], each["name"]) for each in site.data("GET", "/on-call-readiness")]
+        return [
+            (finding["rota"], finding["reason"], finding["name"]) for finding in site.data("GET", "/on-call-readiness")
+        ]
 
     def claim_message(event_id):
         alert = {"alarm_id": "a", "entity_id": "", "event_id": event_id}
@@ -492,7 +501,7 @@ def test_readiness_finds_gaps_and_people_without_a_working_channel(run, site):
     notifications.mark_failed(site.db, claim_message("first"), "HTTP 404")
     gaps = [("vendor", "gap", "")] * 2
     assert findings() == [("ops", "no-channel", "Bob"), *gaps]
-    assert run("readiness") == (1, [each.text() for each in deliveries.check_readiness(site.db, NOW)])
+    assert run("readiness") == (1, [finding.text() for finding in deliveries.check_readiness(site.db, NOW)])
     mark_sent(site.db, claim_message("second"), "HTTP 200")
     assert findings() == gaps
 
@@ -501,7 +510,7 @@ def test_readiness_reports_a_disabled_user_and_reminders_that_have_no_address(si
     sms = {"kind": "receiver", "id": "sms", "notifier": "sms", "settings": {"url": "http://127.0.0.1/"}}
     apply(site, [sms, PEOPLE[1] | {"to": ["sms"], "phone": "+15555550100", "remind": ["1d"]}])
     users.save(site.db, users.User(name="alice", enabled=False))
-    findings = {each["name"]: each["reason"] for each in site.data("GET", "/on-call-readiness")}
+    findings = {finding["name"]: finding["reason"] for finding in site.data("GET", "/on-call-readiness")}
     assert findings == {"Alice": "inactive", "Bob": "no-reminders"}
 
 

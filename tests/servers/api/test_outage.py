@@ -75,7 +75,7 @@ def busy(ask: Callable[[int], WebResponse], count: int = 40) -> list[WebResponse
 @pytest.mark.long
 def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap, stoppable_broker):
     assert web.post(EVENTS, event("before")).status == 202
-    assert [each["event_id"] for each in tap.events()] == ["before"]
+    assert [published_event["event_id"] for published_event in tap.events()] == ["before"]
     stoppable_broker.kill()
     for answer in busy(lambda number: web.post(EVENTS, event(f"lost{number}"))):
         assert_unavailable(answer, "rabbitmq-server")
@@ -88,7 +88,7 @@ def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap
     stoppable_broker.start()
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
     # "before" may be redelivered if its ack was lost. Events that got a 503 must never arrive.
-    assert {each["event_id"] for each in tap.events()} - {"before"} == {"after"}
+    assert {published_event["event_id"] for published_event in tap.events()} - {"before"} == {"after"}
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
 
 
@@ -101,8 +101,8 @@ def test_a_broker_restart_between_requests_loses_no_event(web, tap, stoppable_br
     # Send sequentially, because many simultaneous reconnects can exceed the API's timeout.
     for number in range(40):
         assert web.post(EVENTS, event(f"b{number}")).status == 202
-    found = {each["event_id"] for each in tap.events()}
-    assert {f"b{number}" for number in range(40)} <= found
+    event_ids = {published_event["event_id"] for published_event in tap.events()}
+    assert {f"b{number}" for number in range(40)} <= event_ids
 
 
 @pytest.mark.long
@@ -114,7 +114,7 @@ def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap,
         assert in_time(lambda: web.get("/api/v1/readyz", None)).status == 503
         assert web.get("/api/v1/healthz", None).status == 200
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
-    assert "after" in {each["event_id"] for each in tap.events()}
+    assert "after" in {published_event["event_id"] for published_event in tap.events()}
 
 
 @pytest.mark.long
@@ -126,22 +126,25 @@ def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response
     for response in answers:
         assert_unavailable(response, "rabbitmq-server")
         assert "may or may not" in response.json["detail"]
-        assert [(each["index"], each["status"]) for each in response.json["data"]] == [(0, "unknown"), (1, "unknown")]
-        told += [each["event_id"] for each in response.json["data"]]
+        assert [(receipt["index"], receipt["status"]) for receipt in response.json["data"]] == [
+            (0, "unknown"),
+            (1, "unknown"),
+        ]
+        told += [receipt["event_id"] for receipt in response.json["data"]]
     assert len(set(told)) == 32
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
-    found: set[str] = set()
+    event_ids: set[str] = set()
 
     def came() -> bool:
-        found.update(each["event_id"] for each in tap.events())
-        return bool(found & set(told))
+        event_ids.update(published_event["event_id"] for published_event in tap.events())
+        return bool(event_ids & set(told))
 
     # The broker now reads its buffered connections, so some unconfirmed events arrive after all.
     eventually(came)
-    assert found - {"after"} <= set(told)
+    assert event_ids - {"after"} <= set(told)
     again = [event(event_id) for event_id in told]
     assert web.post(EVENTS, again).status == 202
-    assert {each["event_id"] for each in tap.events()} == set(told)
+    assert {published_event["event_id"] for published_event in tap.events()} == set(told)
 
 
 @pytest.mark.long
@@ -154,7 +157,7 @@ def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, stoppable_b
     finally:
         stoppable_broker.ctl("set_vm_memory_high_watermark", "absolute", "2GB")
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
-    assert "after" in {each["event_id"] for each in tap.events()}
+    assert "after" in {published_event["event_id"] for published_event in tap.events()}
 
 
 @pytest.mark.long
@@ -178,7 +181,7 @@ def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, s
     stoppable_database.start()
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
-    assert [each["event_id"] for each in tap.events()] == ["before"]
+    assert [published_event["event_id"] for published_event in tap.events()] == ["before"]
 
 
 def test_a_sender_with_a_cached_key_can_post_during_a_database_outage(web, tap, stoppable_database):
@@ -189,7 +192,7 @@ def test_a_sender_with_a_cached_key_can_post_during_a_database_outage(web, tap, 
     assert [answer.status for answer in answers if answer.status not in (202, 503)] == []
     assert any(answer.status == 202 for answer in answers)
     accepted = {answer.json["data"][0]["event_id"] for answer in answers if answer.status == 202}
-    assert accepted <= {each["event_id"] for each in tap.events()}
+    assert accepted <= {published_event["event_id"] for published_event in tap.events()}
     stoppable_database.start()
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
 

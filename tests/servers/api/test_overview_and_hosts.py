@@ -57,16 +57,16 @@ def as_role(web, site_db, name, **role):
 
 
 def names(response):
-    return [each["name"] for each in response.json["data"]]
+    return [row["name"] for row in response.json["data"]]
 
 
 def test_problems_are_counted_by_root_cause_with_the_worst_state_of_the_group(web):
-    found = web.get(f"{API}/problems").json
-    assert [(x["name"], x["state"], x["unhandled"], x["is_handled"]) for x in found["data"]] == [
+    page = web.get(f"{API}/problems").json
+    assert [(x["name"], x["state"], x["unhandled"], x["is_handled"]) for x in page["data"]] == [
         ("sw", 2, 2, True),
         ("web2/disk", 1, 1, False),
     ]
-    assert [found[name] for name in ("total", "alarms", "critical", "warning")] == [2, 3, 1, 1]
+    assert [page[name] for name in ("total", "alarms", "critical", "warning")] == [2, 3, 1, 1]
 
 
 def test_the_alarm_trend_has_an_entry_for_each_of_24_hours(web):
@@ -109,8 +109,8 @@ def test_a_timeline_begins_when_the_host_was_first_known(web):
 
 def test_a_scope_hides_other_hosts_and_the_output_of_a_cause_outside_it(web, site_db):
     get = as_role(web, site_db, "web1", rights=["*:read"], perimeter=["web1"])
-    assert [(each["name"], each["output"]) for each in get("problems").json["data"]] == [("sw", "")]
-    assert sum(each["opened"] for each in get("alarm-trend").json["data"]) == 2
+    assert [(problem["name"], problem["output"]) for problem in get("problems").json["data"]] == [("sw", "")]
+    assert sum(bucket["opened"] for bucket in get("alarm-trend").json["data"]) == 2
     assert (names(get("hosts")), get("host-timeline?host=sw").status, get("setup").status) == (["web1"], 404, 403)
 
 

@@ -48,7 +48,9 @@ def stored(site):
 
 
 def test_connector_calls_to_create_comment_and_end_a_window_are_idempotent(site):
-    assert "Default maintenance" in [each["_id"] for each in site.data("GET", "/api/v4/pbehavior-types")]
+    assert "Default maintenance" in [
+        behavior_type["_id"] for behavior_type in site.data("GET", "/api/v4/pbehavior-types")
+    ]
     for _ in range(2):
         assert site.call("POST", ONE, downtime("Disk-//web1")).json == {"_id": NAME}
         assert site.call("POST", COMMENTS, {"pbehavior": NAME, "message": "new disk"}).json == {"_id": NAME}
@@ -60,26 +62,26 @@ def test_connector_calls_to_create_comment_and_end_a_window_are_idempotent(site)
     for _ in range(2):
         assert site.call("DELETE", f"{ONE}?name={NAME}").json == {"_id": NAME}
         site.call("POST", ONE, downtime("Disk-//web1"))
-    assert [(each["stop"], each["next"]) for each in stored(site)] == [("2026-03-25T12:01:00Z", None)]
+    assert [(window["stop"], window["next"]) for window in stored(site)] == [("2026-03-25T12:01:00Z", None)]
 
 
 @pytest.mark.parametrize("method", ["DELETE", "POST"])
 def test_the_bulk_call_makes_windows_and_ends_them_by_name(site, method):
     later = downtime(name="any name at all", tstart=NOW + 60)
     response = site.call("POST", BULK, [downtime(), downtime(name="wrong", tstop=None), later])
-    assert (response.status, [each["status"] for each in response.json]) == (207, [200, 400, 200])
-    assert [each["hosts"] for each in stored(site)] == [["web1"]] * 2
+    assert (response.status, [outcome["status"] for outcome in response.json]) == (207, [200, 400, 200])
+    assert [window["hosts"] for window in stored(site)] == [["web1"]] * 2
     site.now += 1
     response = site.call(method, BULK, [{"name": NAME}, {"name": later["name"]}, {"name": "unknown"}])
-    assert [each["status"] for each in response.json] == [200] * 3
-    assert [each["next"] for each in stored(site)] == [None] * 2
+    assert [outcome["status"] for outcome in response.json] == [200] * 3
+    assert [window["next"] for window in stored(site)] == [None] * 2
 
 
 def test_deleting_a_recurring_pbehavior_ends_all_future_periods(site):
     site.call("POST", ONE, downtime(rrule="FREQ=DAILY", timezone="Europe/Paris"))
     site.now += 60
     site.call("DELETE", f"{ONE}?name={NAME}")
-    assert [each["next"] for each in stored(site)] == [None] * 2
+    assert [window["next"] for window in stored(site)] == [None] * 2
 
 
 @pytest.mark.parametrize(
@@ -121,7 +123,7 @@ def test_a_refusal_is_logged_because_the_connector_does_not_read_it(site, caplog
 def test_a_latin_1_encoded_request_still_creates_its_window(site):
     for path, body in ((ONE, downtime(author="René")), (COMMENTS, {"pbehavior": NAME, "message": "été"})):
         assert site.call("POST", path, json.dumps(body, ensure_ascii=False).encode("latin-1")).json == {"_id": NAME}
-    assert [(each["requested_by"], each["reason"]) for each in stored(site)] == [("Ren\ufffd", "\ufffdt\ufffd")]
+    assert [(window["requested_by"], window["reason"]) for window in stored(site)] == [("Ren\ufffd", "\ufffdt\ufffd")]
 
 
 def test_pbehavior_pattern_conditions_cover_the_matching_entities(site):
@@ -133,6 +135,7 @@ def test_pbehavior_pattern_conditions_cover_the_matching_entities(site):
     matches = pattern.compile(stored(site)[0]["pattern"])
     ids = ["resource:web1/a.1", "resource:web1/a.2", "resource:a.1/ax", "component:a.1", "component:web1"]
     covered = [
-        [each for each in ids if matches(subject_of(each, KnownEntity({"site": site})))] for site in ("", "paris")
+        [entity_id for entity_id in ids if matches(subject_of(entity_id, KnownEntity({"site": site})))]
+        for site in ("", "paris")
     ]
     assert covered == [[ids[0], ids[3]], [ids[0], ids[3], ids[4]]]

@@ -91,7 +91,9 @@ def test_without_a_matching_channel_the_default_address_is_paged_and_why_says_so
     assert site.run(10, step=5) == [f"{ANN} db opened"]
     api.now = site.now
     [why] = api.data("GET", f"/alarms/{alarm_id}/why")
-    assert [each["text"] for each in why["held"]] == ["no channel of Ann matches, so their default addresses are paged"]
+    assert [reason["text"] for reason in why["held"]] == [
+        "no channel of Ann matches, so their default addresses are paged"
+    ]
 
 
 def test_why_announces_the_next_channel(site, api):
@@ -100,7 +102,7 @@ def test_why_announces_the_next_channel(site, api):
     alarm_id = open_alarm(site)
     site.run(10, step=5)
     api.now = site.now
-    assert [each["detail"] for each in api.data("GET", f"/alarms/{alarm_id}/why")[0]["next"]] == ["first"]
+    assert [next_page["detail"] for next_page in api.data("GET", f"/alarms/{alarm_id}/why")[0]["next"]] == ["first"]
 
 
 def test_an_expired_acknowledgement_leaves_a_step_pages_again_and_is_written_back(site, api):

@@ -58,7 +58,11 @@ def workers(web: Web) -> set[int]:
 def held(web: Web, worker: int) -> int:
     """Return how many connections a worker has."""
     listed = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    own = {f"socket:[{each[9]}]" for each in listed if int(each[1][-4:], 16) == web.port and each[3] == _ESTABLISHED}
+    own = {
+        f"socket:[{columns[9]}]"
+        for columns in listed
+        if int(columns[1][-4:], 16) == web.port and columns[3] == _ESTABLISHED
+    }
     return sum(str(file.readlink()) in own for file in Path(f"/proc/{worker}/fd").iterdir() if file.is_symlink())
 
 
@@ -107,18 +111,18 @@ def test_a_worker_that_is_killed_is_replaced_and_nothing_confirmed_is_lost(web, 
         eventually(lambda: len(workers(web)) == len(before) and victim not in workers(web))
     assert sender.refused == []
     assert sender.cut <= 1
-    assert set(sender.accepted) <= {each["event_id"] for each in tap.events()}
+    assert set(sender.accepted) <= {published_event["event_id"] for published_event in tap.events()}
 
 
 def test_the_worker_with_fewer_connections_accepts_the_next_ones(web):
     idle, busy = all_workers(web)
     with ExitStack() as stack:
-        for each in (idle, busy):
+        for pid in (idle, busy):
             # A response while this worker is frozen proves that the other one is serving.
-            os.kill(each, signal.SIGSTOP)
-            stack.callback(os.kill, each, signal.SIGCONT)
+            os.kill(pid, signal.SIGSTOP)
+            stack.callback(os.kill, pid, signal.SIGCONT)
             eventually(web.is_alive)
-            os.kill(each, signal.SIGCONT)
+            os.kill(pid, signal.SIGCONT)
 
         def connect(number: int):
             stack.enter_context(socket.create_connection((HOST, web.port), timeout=20))
@@ -140,7 +144,7 @@ def test_a_reload_rejects_no_request(web, tap):
         web.process.send_signal(signal.SIGHUP)
         eventually(lambda: len(workers(web)) == len(before) and not workers(web) & before)
     assert sender.refused == []
-    assert set(sender.accepted) <= {each["event_id"] for each in tap.events()}
+    assert set(sender.accepted) <= {published_event["event_id"] for published_event in tap.events()}
 
 
 def test_a_request_in_progress_completes_before_shutdown(web, tap):
@@ -155,7 +159,7 @@ def test_a_request_in_progress_completes_before_shutdown(web, tap):
         web.process.send_signal(signal.SIGHUP)
         raw.sendall(body[10:])
         assert raw.recv(4096).startswith(b"HTTP/1.1 202")
-    assert [each["event_id"] for each in tap.events()] == ["last"]
+    assert [published_event["event_id"] for published_event in tap.events()] == ["last"]
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
 
 
@@ -173,16 +177,16 @@ def test_a_stopping_server_refuses_new_connections_and_serves_those_already_queu
         [worker] = workers(web)
         os.kill(worker, signal.SIGSTOP)
         waiting = [stack.enter_context(socket.create_connection((HOST, web.port), timeout=20)) for _ in range(5)]
-        for each in waiting:
-            each.sendall(ask)
+        for sock in waiting:
+            sock.sendall(ask)
         web.process.send_signal(signal.SIGTERM)
         # Signal the worker directly, so that it sees SIGTERM on waking even if the master is slow.
         os.kill(worker, signal.SIGTERM)
         os.kill(worker, signal.SIGCONT)
         eventually(lambda: is_refused(web.port))
-        for each in waiting:
-            each.sendall(b"\r\n")
-            assert each.recv(4096).startswith(b"HTTP/1.1 200")
+        for sock in waiting:
+            sock.sendall(b"\r\n")
+            assert sock.recv(4096).startswith(b"HTTP/1.1 200")
 
 
 def test_the_port_stays_closed_until_the_application_is_loaded(tmp_path):

@@ -57,15 +57,15 @@ class Prometheus(Server):
         connection = http.client.HTTPConnection(HOST, self.port, timeout=10)
         connection.request("GET", path)
         response = connection.getresponse()
-        found = response.status, response.read()
+        status_and_body = response.status, response.read()
         connection.close()
-        return found
+        return status_and_body
 
     def ask(self, expression: str) -> list[dict[str, Any]]:
         """Evaluate a PromQL expression."""
         _, body = self.get(f"/api/v1/query?query={quote(expression)}")
-        found: list[dict[str, Any]] = json.loads(body)["data"]["result"]
-        return found
+        samples: list[dict[str, Any]] = json.loads(body)["data"]["result"]
+        return samples
 
     def rules(self) -> list[dict[str, Any]]:
         """Return the rules with their evaluation state."""
@@ -84,9 +84,9 @@ def prometheus(web, tmp_path):
 def test_prometheus_scrapes_the_metrics_and_evaluates_the_alert_rules(web, prometheus, site_db):
     site_db[alarms.COLLECTION].insert_many([an_alarm("a", 2), an_alarm("b", 1)])
     eventually(lambda: prometheus.ask('up{job="canopsis"} == 1'))
-    found = prometheus.ask('canopsis_alarms_open{state="critical", acknowledged="false", snoozed="false"} > 0')
-    assert [each["value"][1] for each in found] == ["1"]
-    assert {each["metric"]["server"] for each in prometheus.ask("canopsis_server_up == 1")} == {
+    samples = prometheus.ask('canopsis_alarms_open{state="critical", acknowledged="false", snoozed="false"} > 0')
+    assert [sample["value"][1] for sample in samples] == ["1"]
+    assert {sample["metric"]["server"] for sample in prometheus.ask("canopsis_server_up == 1")} == {
         "mongodb",
         "rabbitmq-server",
     }
@@ -97,7 +97,7 @@ def test_prometheus_scrapes_the_metrics_and_evaluates_the_alert_rules(web, prome
 def test_each_worker_exports_the_response_counts_of_all_workers(web):
     def answered() -> float:
         text = web.get("/metrics").data.decode()
-        families = {each.name: each.samples for each in text_string_to_metric_families(text)}
+        families = {family.name: family.samples for family in text_string_to_metric_families(text)}
         return sum(answer.value for answer in families["canopsis_web_answers"] if answer.labels["status"] == "200")
 
     wanted = answered() + ASKED

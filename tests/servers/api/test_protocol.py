@@ -20,10 +20,10 @@ def talk(web: Web, data: bytes, close: bool = False) -> bytes:
         raw.sendall(data)
         if close:
             raw.shutdown(socket.SHUT_WR)
-        found = b""
-        while b"\r\n\r\n" not in found and (part := raw.recv(4096)):
-            found += part
-        return found
+        received = b""
+        while b"\r\n\r\n" not in received and (part := raw.recv(4096)):
+            received += part
+        return received
 
 
 def head(extra: str, path: str = "/api/v1/events", method: str = "POST") -> bytes:

@@ -86,7 +86,7 @@ def stored(site_db):
 def ids(web: Web, path: str) -> list[str]:
     response = web.get(path)
     assert response.status == 200, response.data
-    return [each["_id"] for each in response.json["data"]]
+    return [row["_id"] for row in response.json["data"]]
 
 
 class TestAlarms:
@@ -147,7 +147,7 @@ class TestAlarms:
         for _ in range(3):
             answer = web.get(f"/api/v1/alarms?sort=state&limit=4{after}").json
             assert answer["total"] == 9
-            seen += [each["_id"] for each in answer["data"]]
+            seen += [alarm["_id"] for alarm in answer["data"]]
             after = f"&after={answer.get('next')}"
         assert "next" not in answer
         assert len(seen) == len(set(seen)) == 9
@@ -158,8 +158,8 @@ class TestAlarms:
 
     def test_steps_are_included_in_a_single_alarm_but_not_in_the_list(self, web):
         assert "steps" not in web.get("/api/v1/alarms?limit=1").json["data"][0]
-        [found] = web.get("/api/v1/alarms/a1").json["data"]
-        assert found["steps"][0]["e"] == "e1"
+        [alarm] = web.get("/api/v1/alarms/a1").json["data"]
+        assert alarm["steps"][0]["e"] == "e1"
 
     @pytest.mark.parametrize("name", ["ack", "cancel", "comment"])
     def test_an_alarm_action_is_published_as_an_event(self, web, tap, name):
@@ -194,8 +194,8 @@ class TestEvents:
         assert len(ids(web, f"/api/v1/events?{query}")) == count
 
     def test_the_received_time_of_an_event_is_in_iso_format(self, web):
-        [found] = web.get("/api/v1/events?limit=1").json["data"]
-        assert datetime.fromisoformat(found["received"]) == NOW
+        [event] = web.get("/api/v1/events?limit=1").json["data"]
+        assert datetime.fromisoformat(event["received"]) == NOW
 
 
 def test_entities_can_be_filtered_by_type_name_and_search_text(web):
@@ -211,7 +211,7 @@ class TestMetrics:
 
     def test_metrics_can_be_listed_by_entity_and_searched(self, web):
         answer = web.get(f"/api/v1/metrics?entity_id={quote(ENTITY)}").json
-        assert {(each["entity_id"], each["metric"], each["unit"]) for each in answer["data"]} == {
+        assert {(metric["entity_id"], metric["metric"], metric["unit"]) for metric in answer["data"]} == {
             (ENTITY, "/", "%"),
             (ENTITY, "C:\\ used.%", "%"),
         }
@@ -235,7 +235,7 @@ class TestMetrics:
     )
     def test_an_interval_aggregates_the_metric_points_within_it(self, web, aggregation, value):
         response = web.get(f"{PATH}/%2F?{WINDOW}&interval=400d&aggregation={aggregation}")
-        assert [each for _, each in response.json["data"]] == [value]
+        assert [point_value for _, point_value in response.json["data"]] == [value]
 
     def test_too_many_intervals_are_refused(self, web):
         response = web.get(f"{PATH}/%2F?from=-30d&interval=1")
@@ -282,22 +282,22 @@ class TestStatus:
 
     def test_the_status_reports_health_engines_and_partitions(self, web, site_db):
         leases.announce(site_db, "worker", "h1", 1, {"pid": 5, "engines": ["alarm"], "partitions": [0, 1]})
-        [found] = web.get("/api/v1/status").json["data"]
-        assert found["healthy"] is True
-        assert [(engine["process"], engine["alive"], engine["pid"]) for engine in found["engines"]] == [
+        [status] = web.get("/api/v1/status").json["data"]
+        assert status["healthy"] is True
+        assert [(engine["process"], engine["alive"], engine["pid"]) for engine in status["engines"]] == [
             ("worker", True, 5)
         ]
-        assert [partition["partition"] for partition in found["partitions"]] == [0, 1]
-        assert {server["name"]: server["reachable"] for server in found["servers"]} == {
+        assert [partition["partition"] for partition in status["partitions"]] == [0, 1]
+        assert {server["name"]: server["reachable"] for server in status["servers"]} == {
             "mongodb": True,
             "rabbitmq-server": True,
         }
-        assert all(server["version"] for server in found["servers"])
-        assert found["queues"] == []
+        assert all(server["version"] for server in status["servers"])
+        assert status["queues"] == []
         leases.note_chain(site_db, {"worker": {"queues": ["Engine_missing.00"], "partitions": 0}})
-        [found] = web.get("/api/v1/status").json["data"]
-        assert {queue["name"]: queue["exists"] for queue in found["queues"]} == {"Engine_missing.00": False}
-        assert [problem["where"] for problem in found["problems"]] == ["queue Engine_missing.00"]
+        [status] = web.get("/api/v1/status").json["data"]
+        assert {queue["name"]: queue["exists"] for queue in status["queues"]} == {"Engine_missing.00": False}
+        assert [problem["where"] for problem in status["problems"]] == ["queue Engine_missing.00"]
         site_db.leases.delete_one({"_id": "chain"})
 
     def test_readyz_returns_200_on_a_working_site(self, web, tap):
@@ -307,7 +307,7 @@ class TestStatus:
 
 def test_the_legacy_api_returns_a_metric_its_points_and_the_last_event(web):
     asked = {"_filter": {"component": "web1", "resource": "disk/root"}}
-    metrics = {each["name"]: each["_id"] for each in web.post("/context/metric", asked, "reader").json["data"]}
+    metrics = {metric["name"]: metric["_id"] for metric in web.post("/context/metric", asked, "reader").json["data"]}
     [series] = web.post("/perfdata", {"metric_id": metrics["/"]}, "reader").json["data"]
     assert (len(series["points"]), series["meta"]["unit"]) == (60, "%")
     [event] = web.get("/rest/events/event/nagios.n1.check.component.web1").json["data"]

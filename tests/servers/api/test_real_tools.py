@@ -143,7 +143,7 @@ def demand_event(tap, source):
     events = {}
 
     def came():
-        events.update({each.get("resource"): each for each in tap.events() if each["connector_name"] == source})
+        events.update({event.get("resource"): event for event in tap.events() if event["connector_name"] == source})
         return len(events) == 2
 
     eventually(came)
@@ -198,17 +198,17 @@ def test_nagios_sends_acknowledgements_except_those_from_canopsis(busy, tap, fol
         "ACKNOWLEDGE_SVC_PROBLEM;db1;Disk usage;2;1;0;bob;it's C:\\logs, 95% é",
         "ACKNOWLEDGE_HOST_PROBLEM;db1;2;1;0;eve;rebooting",
     )
-    found = []
+    acks = []
 
     def have_arrived():
-        found.extend(event for event in tap.events() if event["event_type"] == "ack" and event not in found)
-        return {"bob", "eve"} <= {each["author"] for each in found}
+        acks.extend(event for event in tap.events() if event["event_type"] == "ack" and event not in acks)
+        return {"bob", "eve"} <= {ack["author"] for ack in acks}
 
     with running(installed("nagios4", folder / "nagios.cfg")):
         demand_event(tap, "nagios1")
         (folder / "nagios.cmd").write_text("".join(f"[{int(time.time())}] {command}\n" for command in commands))
         eventually(have_arrived)
-    assert {(each["author"], each["resource"], each["output"], each["from_source"]) for each in found} == {
+    assert {(ack["author"], ack["resource"], ack["output"], ack["from_source"]) for ack in acks} == {
         ("bob", "Disk usage", "its C:\\logs, 95% é", True),
         ("eve", None, "rebooting", True),
     }
@@ -294,21 +294,26 @@ def add_zabbix_webhook(zabbix, url):
         "type": 4,
         "script": pasted("zabbix", url)[-1],
         "parameters": [{"name": name, "value": value} for name, value in parameters.items()],
-        "message_templates": [{"eventsource": 0, "recovery": each, "subject": "-", "message": "-"} for each in (0, 1)],
+        "message_templates": [
+            {"eventsource": 0, "recovery": recovery, "subject": "-", "message": "-"} for recovery in (0, 1)
+        ],
     }
     return zabbix.call("mediatype.create", media_type)["mediatypeids"][0]
 
 
 def configure_zabbix_opsgenie(zabbix, url):
     """Fill in the media type Opsgenie that comes with Zabbix, and return its id."""
-    [found] = zabbix.call("mediatype.get", {"filter": {"name": "Opsgenie"}, "output": ["mediatypeid", "parameters"]})
+    [media_type] = zabbix.call(
+        "mediatype.get", {"filter": {"name": "Opsgenie"}, "output": ["mediatypeid", "parameters"]}
+    )
     [api] = re.findall(r"`opsgenie_api` \| `(.*?)`", page_for(url, "opsgenie"))
     values = {"opsgenie_api": api, "opsgenie_web": url, "opsgenie_token": key_of("operator")}
     parameters = [
-        parameter | {"value": values.get(parameter["name"], parameter["value"])} for parameter in found["parameters"]
+        parameter | {"value": values.get(parameter["name"], parameter["value"])}
+        for parameter in media_type["parameters"]
     ]
-    zabbix.call("mediatype.update", found | {"parameters": parameters})
-    return found["mediatypeid"]
+    zabbix.call("mediatype.update", media_type | {"parameters": parameters})
+    return media_type["mediatypeid"]
 
 
 def test_zabbix_sends_problems_and_recoveries_through_the_webhook_and_opsgenie_endpoints(web, busy, tap, tmp_path):
@@ -318,9 +323,9 @@ def test_zabbix_sends_problems_and_recoveries_through_the_webhook_and_opsgenie_e
 
     def configure(zabbix):
         media_types = [add_zabbix_webhook(zabbix, busy), configure_zabbix_opsgenie(zabbix, busy)]
-        for each in media_types:
-            zabbix.call("mediatype.update", {"mediatypeid": each, "status": 0, "attempt_interval": "1s"})
-        media = [{"mediatypeid": each, "sendto": "-"} for each in media_types]
+        for media_type_id in media_types:
+            zabbix.call("mediatype.update", {"mediatypeid": media_type_id, "status": 0, "attempt_interval": "1s"})
+        media = [{"mediatypeid": media_type_id, "sendto": "-"} for media_type_id in media_types]
         zabbix.call("user.update", {"userid": "1", "medias": media})
         send = [{"operationtype": 0, "opmessage": {"default_msg": 1}, "opmessage_usr": [{"userid": "1"}]}]
         zabbix.call("action.create", {"name": "all", "eventsource": 0, "operations": send, "recovery_operations": send})
@@ -337,4 +342,4 @@ def test_zabbix_sends_problems_and_recoveries_through_the_webhook_and_opsgenie_e
             eventually(lambda state=state: have_arrived(state))
         assert keys["generic", 0] == keys["generic", 2] is not None
         # Zabbix also reads the response, and marks an alert as sent only if it understands it.
-        eventually(lambda: [each["status"] for each in zabbix.call("alert.get", {})] == ["1"] * 4)
+        eventually(lambda: [zabbix_alert["status"] for zabbix_alert in zabbix.call("alert.get", {})] == ["1"] * 4)

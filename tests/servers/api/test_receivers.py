@@ -68,7 +68,7 @@ def test_a_recipient_referenced_by_a_rule_must_exist_and_cannot_be_deleted(web):
     )
     assert web.call("DELETE", server, "admin").json["detail"].endswith("notification rule night, receiver list.")
     places = (f"{RULES}/night", f"{PATH}/bot", f"{PATH}/list", server)
-    assert [web.call("DELETE", each, "admin").status for each in places] == [200] * 4
+    assert [web.call("DELETE", path, "admin").status for path in places] == [200] * 4
 
 
 def test_the_examples_of_the_manual_apply_with_a_rule_that_names_them(web):

@@ -14,9 +14,9 @@ RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"$or": [{"compone
 
 
 def version(db: Store) -> int:
-    found = rules.read_if_changed(db, (KIND.name,), {})
-    assert found is not None
-    return found.versions[KIND.name]
+    snapshot = rules.read_if_changed(db, (KIND.name,), {})
+    assert snapshot is not None
+    return snapshot.versions[KIND.name]
 
 
 def test_a_rule_can_be_created_updated_and_deleted(web, site_db):
@@ -35,7 +35,7 @@ def test_a_rule_can_be_created_updated_and_deleted(web, site_db):
     assert version(site_db) == before + 1
     assert web.call("PUT", f"{PATH}/r", "admin", RULE, headers={"If-Match": tag}).status == 412
     assert web.call("DELETE", f"{PATH}/r", "operator").status == 403
-    assert [each["id"] for each in web.call("GET", PATH, "reader").json["data"]] == ["r"]
+    assert [rule["id"] for rule in web.call("GET", PATH, "reader").json["data"]] == ["r"]
     assert web.call("DELETE", f"{PATH}/r", "admin").status == 200
     assert web.call("GET", f"{PATH}/r", "reader").status == 404
     assert version(site_db) == before + 2
@@ -45,16 +45,16 @@ def test_a_bulk_request_saves_the_valid_rules_despite_rejected_ones(web, site_db
     before = version(site_db)
     sent = [RULE | {"id": "one"}, {"id": "bad", "type": "no"}, RULE | {"id": "two"}]
     response = web.call("PUT", PATH, "admin", {"data": sent})
-    assert (response.status, [(each["id"], each["outcome"]) for each in response.json["data"]]) == (
+    assert (response.status, [(row["id"], row["outcome"]) for row in response.json["data"]]) == (
         207,
         [("bad", "refused"), ("one", "made"), ("two", "made")],
     )
     assert "type" in response.json["data"][0]["reason"]
     assert version(site_db) == before + 1
     again = web.call("PUT", PATH, "admin", {"data": sent[::2]})
-    assert (again.status, {each["outcome"] for each in again.json["data"]}) == (200, {"replaced"})
+    assert (again.status, {row["outcome"] for row in again.json["data"]}) == (200, {"replaced"})
     (entry, *_) = web.call("GET", "/api/v1/audit?limit=1", "admin").json["data"]
-    assert [[each["rev"] for each in entry[side]] for side in ("before", "after")] == [[1, 1], [2, 2]]
+    assert [[rule["rev"] for rule in entry[side]] for side in ("before", "after")] == [[1, 1], [2, 2]]
     assert web.call("PUT", PATH, "operator", {"data": []}).status == 403
     for name in ("one", "two"):
         assert web.call("DELETE", f"{PATH}/{name}", "admin").status == 200

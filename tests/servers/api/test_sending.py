@@ -76,5 +76,5 @@ def test_a_scoped_user_sees_ticket_receivers_but_can_send_only_alarms_in_their_s
     key = AuthKey("main", hashlib.sha256(key_of("web2").encode()).hexdigest())
     users.save(site_db, User(name="web2", roles=["web2"], authkeys=[key]))
     assert web.get("/api/v1/tracking-receivers", "web2").json["data"] == [{"id": "desk", "notifier": "glpi"}]
-    assert [send(web, each, role="web2").status for each in ("a1", "a2")] == [404, 202]
+    assert [send(web, alarm_id, role="web2").status for alarm_id in ("a1", "a2")] == [404, 202]
     assert [request.alarm_id for request in send_requests()] == ["a2"]

@@ -34,12 +34,12 @@ def shown(site, name):
 
 
 def times(site, name):
-    found = shown(site, name)
-    return found["status"]["state"], found["startsAt"][11:16], found["endsAt"][11:16]
+    silence = shown(site, name)
+    return silence["status"]["state"], silence["startsAt"][11:16], silence["endsAt"][11:16]
 
 
 def listed(site, query="", role="reader"):
-    return [each["id"] for each in site.call("GET", f"/api/v2/silences?{query}", role=role).json]
+    return [silence["id"] for silence in site.call("GET", f"/api/v2/silences?{query}", role=role).json]
 
 
 def test_a_silence_is_pending_then_active_then_expired_and_listed_for_five_days(site):
@@ -114,4 +114,4 @@ def test_silences_are_no_way_around_the_rights_and_the_scope_for_windows(site):
         assert site.call("POST", "/api/v2/silences", SILENCE | {"id": wide}, role).status == status
         assert site.call("POST", "/api/v2/silences", SILENCE, role).status == 404
     assert site.call("POST", "/api/v2/silences", SILENCE | {"id": own}, "web").status == 403
-    assert [(each["rev"], each["active"]) for each in site.data("GET", WINDOWS)] == [(1, True)] * 2
+    assert [(window["rev"], window["active"]) for window in site.data("GET", WINDOWS)] == [(1, True)] * 2

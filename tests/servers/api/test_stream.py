@@ -60,13 +60,13 @@ class Stream:
 
     def until(self, wanted: Callable[[Message], object]) -> list[Message]:
         """Read up to the message that is ``wanted``; a pulse every five seconds bounds the waiting."""
-        found: list[Message] = []
-        while not found or not wanted(found[-1]):
+        messages: list[Message] = []
+        while not messages or not wanted(messages[-1]):
             message = self.read()
-            assert message is not None, found
-            found.append(message)
-            assert sum(each.event == "pulse" for each in found) < 20, found
-        return found
+            assert message is not None, messages
+            messages.append(message)
+            assert sum(message.event == "pulse" for message in messages) < 20, messages
+        return messages
 
     def read_until_alarm(self, alarm_id: str) -> list[Message]:
         """Read up to the message about an alarm."""
@@ -80,7 +80,7 @@ class Stream:
 
 def shown(message: Message) -> dict[str, Any]:
     """Return the alarms that a message shows, by id."""
-    return {each["_id"]: each for each in message.data.get("changed", ())}
+    return {alarm["_id"]: alarm for alarm in message.data.get("changed", ())}
 
 
 @pytest.fixture(scope="module", name="mongodb")
@@ -94,11 +94,11 @@ def own_mongodb(tmp_path_factory):
 def server(tmp_path_factory, rabbitmq, mongodb, site_db):
     """The process ``webstream``."""
     assert site_db.name
-    found = Web(
+    web_server = Web(
         tmp_path_factory.mktemp("stream"), serves="stream", options=("--workers", "1", "--threads", str(THREADS))
     )
-    with found.running(rabbitmq, mongodb):
-        yield found
+    with web_server.running(rabbitmq, mongodb):
+        yield web_server
 
 
 def add(db: Store, alarm_id: str, **fields: Any):
@@ -157,11 +157,11 @@ def test_a_client_receives_alarm_changes_in_the_same_form_as_the_list(server, si
         add(site_db, "elsewhere", component="web2")
         add(site_db, "slight", state=1)
         add(site_db, "new")
-        found = stream.until(lambda each: "new" in shown(each))
-        assert {name for each in found for name in shown(each)} == {"new"}
-        assert {name for each in found for name in each.data.get("gone", ())} <= {"slight"}
-        [listed] = [each for each in alarms.listing(site_db, AlarmQuery()).data if each["_id"] == "new"]
-        assert shown(found[-1])["new"] == listed | {"id": "new"}
+        messages = stream.until(lambda each: "new" in shown(each))
+        assert {name for message in messages for name in shown(message)} == {"new"}
+        assert {name for message in messages for name in message.data.get("gone", ())} <= {"slight"}
+        [listed] = [alarm for alarm in alarms.listing(site_db, AlarmQuery()).data if alarm["_id"] == "new"]
+        assert shown(messages[-1])["new"] == listed | {"id": "new"}
         change(site_db, "slight", state=2)
         assert shown(stream.read_until_alarm("slight")[-1])["slight"]["state"] == 2
         change(site_db, "new", open=False)
@@ -176,8 +176,8 @@ def test_a_client_resumes_its_stream_on_another_process(server, rabbitmq, mongod
     add(site_db, "missed")
     server.start(rabbitmq, mongodb)
     with closing(Stream(server, position=stream.position)) as again:
-        found = again.until(lambda each: "missed" in shown(each))
-        assert "reset" not in {each.event for each in found}
+        messages = again.until(lambda each: "missed" in shown(each))
+        assert "reset" not in {message.event for message in messages}
     with closing(Stream(server, f"?last_event_id=82{'0' * 16}")) as late:
         assert late.until(lambda each: each.event == "reset")[0].data == {"reason": "too old"}
 
@@ -192,8 +192,8 @@ def test_a_database_outage_loses_no_streamed_change(server, mongodb, site_db):
         finally:
             mongodb.start()
         add(site_db, "after")
-        found = stream.until(lambda each: "after" in shown(each))
-        assert "reset" not in {each.event for each in found}
+        messages = stream.until(lambda each: "after" in shown(each))
+        assert "reset" not in {message.event for message in messages}
         assert stream.until(lambda each: each.event == "pulse")[-1].data["behind"] == 0.0
 
 
@@ -206,10 +206,10 @@ def test_alarms_outside_the_users_scope_are_never_streamed(server, site_db):
         change(site_db, "theirs", open=False)
         add(site_db, "ours")
         site_db[alarms.COLLECTION].delete_one({"_id": "theirs"})
-        found = stream.read_until_alarm("ours")
+        messages = stream.read_until_alarm("ours")
         change(site_db, "ours", open=False)
-        found += stream.read_until_alarm("ours")
-        assert "theirs" not in str(found)
+        messages += stream.read_until_alarm("ours")
+        assert "theirs" not in str(messages)
 
 
 def test_a_stream_scoped_by_entity_fields_follows_entity_changes(server, site_db):
@@ -232,7 +232,7 @@ def test_one_stream_carries_changes_for_several_views(server, site_db):
         assert stream.read().event == "reset"
         add(site_db, "tabs", component="tabs")
         told = stream.until(lambda each: each.event == "views" and each.data["views"][0]["changed"])[-1].data["views"]
-    assert [[each["_id"] for each in (view or {}).get("changed", ())] for view in told] == [["tabs"], [], []]
+    assert [[alarm["_id"] for alarm in (view or {}).get("changed", ())] for view in told] == [["tabs"], [], []]
     assert "tabs" in told[2]["gone"]
 
 

@@ -120,8 +120,8 @@ def test_a_dump_fails_on_views_and_on_dropped_or_renamed_collections(db):
 
 def test_an_interrupted_restore_blocks_engines_and_migration_until_it_is_rerun(db, other):
     db.things.insert_many({"_id": n} for n in range(20))
-    for each in (db, other):
-        each.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
+    for database in (db, other):
+        database.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
     parts = copied(db)
 
     def cut(count):

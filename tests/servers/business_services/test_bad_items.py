@@ -35,7 +35,7 @@ def test_a_failing_computed_metric_does_not_block_the_others(shop):
     shop.check(0, "web2/http", perf_data="load=2")
     for name, entity in (("bad", "web1/http"), ("good", "web2/http")):
         shop.save("computed-metric", name, inputs=[{"name": "a", "metric": "load", "entity": entity}], formula="a")
-    bad, good = (each["result"] for each in shop.get("/computed-metrics"))
+    bad, good = (metric["result"] for metric in shop.get("/computed-metrics"))
     assert (bad["output"], good["value"]) == ("bad has no value: its evaluation fails; see: canopsis status", 2)
     assert shop.skipped("computed_metrics") == ["computed metric bad"]
 
@@ -153,7 +153,7 @@ def test_a_corrupt_member_entity_counts_by_its_alarm_or_else_as_no_data(shop):
     shop.wait(1)
     assert [shop.health(name)["state"] for name in ("web", "database", "pool")] == [0, 2, 3]
     assert shop.health("pool")["no_data"]
-    assert shop.skipped("business_services") == [f"entity {each}" for each in damaged]
+    assert shop.skipped("business_services") == [f"entity {entity_id}" for entity_id in damaged]
 
 
 def test_corrupt_state_records_are_replaced_and_their_time_does_not_count_as_uptime(shop):

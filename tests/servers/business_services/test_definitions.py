@@ -43,7 +43,7 @@ def test_a_cycle_among_new_items_is_rejected_with_its_path(web):
 
 def test_a_file_may_list_business_services_in_any_order(web):
     assert apply(web, all=contains("shop"), shop=SHOP, web=WEB).status == 200
-    assert [(each["id"], each["state"]) for each in web.data("GET", "/business-services")] == [
+    assert [(service["id"], service["state"]) for service in web.data("GET", "/business-services")] == [
         ("all", None),
         ("shop", None),
         ("web", None),
@@ -62,9 +62,9 @@ def test_a_scoped_user_has_read_only_access_to_the_business_services_in_their_sc
     shop = Shop(web)
     shop.report(2, "web2/http", output="foreign output")
 
-    assert [each["id"] for each in shop.get("/business-services", "scoped")] == ["web"]
-    assert [each["business_service"] for each in shop.get("/sla", "scoped")] == ["web"]
-    assert [each["business_service"] for each in shop.get("/what-if?host=web1", "scoped")] == ["web"]
+    assert [service["id"] for service in shop.get("/business-services", "scoped")] == ["web"]
+    assert [sla["business_service"] for sla in shop.get("/sla", "scoped")] == ["web"]
+    assert [impact["business_service"] for impact in shop.get("/what-if?host=web1", "scoped")] == ["web"]
     assert [member["name"] for member in shop.get("/business-services/web/tree", "scoped")[0]["members"]] == [
         "web1/http"
     ]

@@ -37,10 +37,10 @@ def test_a_member_alarm_lists_the_affected_services_and_can_be_sorted_by_impact(
     shop.report(2, "web1/http")
     shop.report(2, "other/disk")
     listed = [
-        (each["component"], each["business_services"], each["impact"]) for each in shop.get("/alarms?sort=-impact")
+        (alarm["component"], alarm["business_services"], alarm["impact"]) for alarm in shop.get("/alarms?sort=-impact")
     ]
     assert (listed[0], listed[-1]) == (("web1", ["shop", "web"], 6), ("other", None, 0))
-    assert [each["component"] for each in shop.get("/alarms?business_service=web")] == ["web1"]
+    assert [alarm["component"] for alarm in shop.get("/alarms?business_service=web")] == ["web1"]
 
 
 def test_a_service_does_not_inherit_the_business_services_of_its_host(shop):
@@ -161,7 +161,7 @@ def test_the_preview_shows_the_members_and_the_state_and_saves_nothing(shop):
         2,
         [f"web{n}/http" for n in (1, 2, 3)],
     )
-    assert [each["id"] for each in shop.get("/business-services")] == ["shop", "web"]
+    assert [service["id"] for service in shop.get("/business-services")] == ["shop", "web"]
 
 
 def test_a_what_if_analysis_includes_hosts_that_depend_on_the_failing_one(shop):
@@ -258,9 +258,11 @@ def test_no_business_service_changes_are_recorded_while_none_is_defined(store):
 def kill_during_a_run(shop, chance):
     """Run the engine once, store only the first steps of what it returned, and restart all engines."""
     effects = shop.beats["business_services"](shop.now, StoreContext(shop.db, shop.now))
-    steps = [(write.apply, shop.db, {name: [each]}) for name, own in effects.write.items() for each in own]
+    steps = [(write.apply, shop.db, {name: [operation]}) for name, own in effects.write.items() for operation in own]
     steps += [(shop.send, *decode(message.body)) for message in effects.publish]
-    steps += [(write.apply, shop.db, {name: [each]}) for name, own in effects.afterwards.items() for each in own]
+    steps += [
+        (write.apply, shop.db, {name: [operation]}) for name, own in effects.afterwards.items() for operation in own
+    ]
     for function, *arguments in steps[: chance.randint(0, len(steps))]:
         function(*arguments)
     shop.restart()
@@ -294,7 +296,7 @@ def test_after_fifty_kills_the_states_equal_an_evaluation_from_scratch(shop, mon
             shop.wait(5)
 
             stored = rules.of_kind(shop.db, "business-service", 0).values()
-            definitions = [parse(BusinessService, rules.without_metadata(each)) for each in stored]
+            definitions = [parse(BusinessService, rules.without_metadata(document)) for document in stored]
             for name, node in members.evaluate(shop.db, definitions, shop.now, 60).graph.nodes.items():
                 health, alarm = states.read_states(shop.db)[name].health, shop.open_alarm(name)
                 assert (health.status, health.total, health.failing) == (node.status, node.total, len(node.failing))

@@ -6,7 +6,7 @@ from tests.servers.business_services.shop import Shop
 def lines(shop):
     shop.wait(1)
     shop.wait(1)
-    return {each["entity_id"]: (each["followers"] or {}).get("affected") for each in shop.get("/alarms?fold=true")}
+    return {alarm["entity_id"]: (alarm["followers"] or {}).get("affected") for alarm in shop.get("/alarms?fold=true")}
 
 
 def test_every_level_follows_the_member_that_ended_the_redundancy(shop):
@@ -48,8 +48,8 @@ def test_a_rule_for_business_services_limits_the_acknowledgement_of_their_cause(
 def test_a_business_service_is_listed_by_its_name_and_never_as_a_host(shop):
     shop.save("business-service", "wiki", name="Company wiki", members=[{"entity": "unmonitored/http"}])
     shop.run_for(10)
-    assert [each["name"] for each in shop.get("/problems")] == ["Company wiki"]
-    assert "business-services" not in [each["name"] for each in shop.get("/hosts")]
+    assert [problem["name"] for problem in shop.get("/problems")] == ["Company wiki"]
+    assert "business-services" not in [host["name"] for host in shop.get("/hosts")]
 
 
 def test_an_alarm_names_only_the_business_services_and_members_in_the_users_scope(web):
@@ -59,8 +59,8 @@ def test_an_alarm_names_only_the_business_services_and_members_in_the_users_scop
     shop.report(2, "web2/http")
     shop.wait(1)
     listed = sorted(shop.get("/alarms", "scoped"), key=lambda each: each["component"])
-    for service, member in (listed, [shop.get(f"/alarms/{each['_id']}", "scoped")[0] for each in listed]):
+    for service, member in (listed, [shop.get(f"/alarms/{alarm['_id']}", "scoped")[0] for alarm in listed]):
         assert [cause["name"] for cause in service["business_service"]["causes"]] == ["web2/http"]
         assert (member["followers"]["affected"], member["followers"]["affected_count"]) == (["web"], 2)
     [definition] = shop.get("/business-services", "scoped")
-    assert [each["name"] for each in definition["health"]["members"]] == ["web2/http"]
+    assert [entry["name"] for entry in definition["health"]["members"]] == ["web2/http"]

@@ -85,6 +85,6 @@ def test_the_sla_agrees_with_the_true_timeline(shop, seed):
 
     play(shop, checks_by_arrival(truth, chance, start), stops)
 
-    counted = {each["business_service"]: counted_seconds(shop.db, each) for each in shop.get("/sla")}
+    counted = {sla["business_service"]: counted_seconds(shop.db, sla) for sla in shop.get("/sla")}
     assert {name: truth.disagreements(name, counted[name]) for name in NEEDS} == {name: [] for name in NEEDS}
     assert set(counted["shop"].values()) == {"up", "down", "excused", "no_data"}

@@ -29,8 +29,8 @@ def sweep(db, now, *, crash_rate=0, **settings):
         writes = [{collection: [operation]} for collection, operations in parts for operation in operations]
         if writes and dice.random() < crash_rate:
             writes, running = writes[: dice.randrange(len(writes))], HistorySweep(failed)
-        for each in writes:
-            write.apply(db, each)
+        for batch in writes:
+            write.apply(db, batch)
     assert failed.names() == []
 
 
@@ -96,7 +96,7 @@ def test_a_retention_that_deletes_history_needs_consent(store):
     store.report_sums.insert_one({"period": "2001-09-09"})
     short = Retention(metric_names=DAY, report_days=DAY, sla_history=DAY)
     assert expiry.apply_to_sweeps(store, short, may_shorten=False) == []
-    assert [each.documents for each in expiry.pending_cuts(store, short)] == [1, 1, 1]
+    assert [cut.documents for cut in expiry.pending_cuts(store, short)] == [1, 1, 1]
 
 
 def test_the_name_of_a_metric_without_values_is_deleted_until_it_reports_again(shop):

@@ -42,7 +42,7 @@ def timeline(*stretches, since="01-01"):
     """Return the transitions of something that is OK, except in each (start, stop, status)."""
     starts = {at(since): OK} | {at(stop): OK for _, stop, _ in stretches}
     return sorted(
-        Transition(*each) for each in (starts | {at(start): status for start, _, status in stretches}).items()
+        Transition(*change) for change in (starts | {at(start): status for start, _, status in stretches}).items()
     )
 
 
@@ -54,13 +54,13 @@ def record(web, transitions):
 def report(web, period="2026-06", **query):
     """Return the detailed report, after checking that the list has the same figures."""
     more = "".join(f"&{name}={value}" for name, value in query.items())
-    [found] = web.data("GET", f"/business-services/shop/sla?period={period}{more}")
+    [sla] = web.data("GET", f"/business-services/shop/sla?period={period}{more}")
     if not query:
         [listed] = web.data("GET", f"/sla?period={period}")
-        assert listed == {name: found[name] for name in listed}
-    assert sum(found["seconds"].values()) == found["stop"] - found["start"]
-    assert sum(outage["seconds"] for outage in found["outages"]) == found["seconds"]["down"]
-    return found
+        assert listed == {name: sla[name] for name in listed}
+    assert sum(sla["seconds"].values()) == sla["stop"] - sla["start"]
+    assert sum(outage["seconds"] for outage in sla["outages"]) == sla["seconds"]["down"]
+    return sla
 
 
 def measured(web, *stretches, period="2026-06", **terms):
@@ -83,18 +83,18 @@ def test_overlapping_failures_of_two_members_are_one_outage(web, needs, hours, p
     }
     define(web)
     record(web, [transition for _, transition in replay(Graph([shop]), members)])
-    found = report(web)
-    assert ([outage["seconds"] for outage in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
+    sla = report(web)
+    assert ([outage["seconds"] for outage in sla["outages"]], sla["availability"]) == ([hours * HOUR], percent)
 
 
 def test_excluded_maintenance_time_counts_as_neither_uptime_nor_downtime(web):
-    found = measured(
+    sla = measured(
         web,
         ("06-10 00:00", "06-10 03:30", EXCUSED),
         ("06-10 03:30", "06-10 04:00", EXCUSED._replace(state=2)),
         ("06-10 04:00", "06-10 05:00", DOWN),
     )
-    assert (found["seconds"]["excused"], found["seconds"]["down"], found["availability"]) == (4 * HOUR, HOUR, 99.860)
+    assert (sla["seconds"]["excused"], sla["seconds"]["down"], sla["availability"]) == (4 * HOUR, HOUR, 99.860)
 
 
 @pytest.mark.parametrize(
@@ -102,15 +102,15 @@ def test_excluded_maintenance_time_counts_as_neither_uptime_nor_downtime(web):
     [([], 2, 99.091), (["2026-06-08"], 1, 99.524), (["06-08"], 1, 99.524), (["2026-06-06/2026-06-08"], 1, 99.524)],
 )
 def test_only_service_hours_count(web, holidays, hours, percent):
-    found = measured(web, ("06-05 17:00", "06-08 09:00", DOWN), holidays=holidays, **OFFICE)
-    assert ([outage["seconds"] for outage in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
+    sla = measured(web, ("06-05 17:00", "06-08 09:00", DOWN), holidays=holidays, **OFFICE)
+    assert ([outage["seconds"] for outage in sla["outages"]], sla["availability"]) == ([hours * HOUR], percent)
 
 
 @pytest.mark.parametrize(("day", "down", "month", "percent"), [("03-29", 2, 743, 99.731), ("10-25", 4, 745, 99.463)])
 def test_downtime_across_a_daylight_saving_change_counts_elapsed_hours(web, day, down, month, percent):
-    found = measured(web, (f"{day} 01:00", f"{day} 04:00", DOWN), period=f"2026-{day[:2]}")
-    assert (found["seconds"]["down"], found["stop"] - found["start"]) == (down * HOUR, month * HOUR)
-    assert found["availability"] == percent
+    sla = measured(web, (f"{day} 01:00", f"{day} 04:00", DOWN), period=f"2026-{day[:2]}")
+    assert (sla["seconds"]["down"], sla["stop"] - sla["start"]) == (down * HOUR, month * HOUR)
+    assert sla["availability"] == percent
 
 
 def test_service_hours_follow_the_clock_change(web):
@@ -127,14 +127,14 @@ def test_service_hours_follow_the_clock_change(web):
     ],
 )
 def test_sla_settings_decide_how_unknown_and_warning_states_count(web, terms, percent, coverage):
-    found = measured(
+    sla = measured(
         web,
         ("06-02 00:00", "06-02 01:00", DOWN),
         ("06-03 00:00", "06-03 06:00", UNKNOWN),
         ("06-04 00:00", "06-04 10:00", WARNING),
         **terms,
     )
-    assert (found["availability"], found["coverage"]) == (percent, coverage)
+    assert (sla["availability"], sla["coverage"]) == (percent, coverage)
 
 
 def test_adding_a_member_changes_past_availability_only_in_a_what_if_report(web):
@@ -151,16 +151,16 @@ def test_adding_a_member_changes_past_availability_only_in_a_what_if_report(web)
     web.data("PUT", "/business-services/shop", today, "admin")
     define(web, "06-16")
 
-    found = measured(web, (*failures[1], DOWN))
+    sla = measured(web, (*failures[1], DOWN))
 
-    assert (found["availability"], found["changes"]) == (99.722, [{"at": at("06-16"), "author": "ann"}])
+    assert (sla["availability"], sla["changes"]) == (99.722, [{"at": at("06-16"), "author": "ann"}])
     assert report(web, definition="current")["availability"] == 99.306
 
 
 def test_new_service_hours_apply_only_from_when_they_were_saved(web):
     define(web, "06-16", **OFFICE)
-    found = measured(web, ("06-06 10:00", "06-06 11:00", DOWN), ("06-20 10:00", "06-20 11:00", DOWN))
-    assert (found["seconds"]["down"], found["seconds"]["up"]) == (HOUR, (15 * 24 - 1 + 11 * 10) * HOUR)
+    sla = measured(web, ("06-06 10:00", "06-06 11:00", DOWN), ("06-20 10:00", "06-20 11:00", DOWN))
+    assert (sla["seconds"]["down"], sla["seconds"]["up"]) == (HOUR, (15 * 24 - 1 + 11 * 10) * HOUR)
 
 
 def test_a_correction_of_a_closed_period_makes_a_revision(web):
@@ -208,10 +208,10 @@ def test_a_wrong_correction_or_period_is_rejected(web):
 
 
 def test_time_without_data_is_shown_and_never_counted(web):
-    found = measured(
+    sla = measured(
         web, ("06-02", "06-04", SILENT), ("06-10 10:00", "06-10 11:00", DOWN), ("07-01", "08-01", SILENT), target=99
     )
-    assert (found["availability"], found["coverage"]) == (99.851, 93.333)
+    assert (sla["availability"], sla["coverage"]) == (99.851, 93.333)
     assert [report(web, "2026-07")[name] for name in ("availability", "met", "coverage")] == [None, None, 0]
 
 
@@ -235,7 +235,7 @@ def test_an_outage_spanning_two_months_counts_in_both_and_longer_periods_sum_the
         1,
     )
     assert report(web, "2026-Q3")["seconds"]["up"] == (92 * 24 - 2) * HOUR
-    assert [report(web, each)["seconds"]["down"] for each in ("2026", "2026-W27", "2026-06-30")] == [
+    assert [report(web, period)["seconds"]["down"] for period in ("2026", "2026-W27", "2026-06-30")] == [
         3 * HOUR,
         3 * HOUR,
         HOUR,
@@ -246,8 +246,8 @@ def test_an_outage_spanning_two_months_counts_in_both_and_longer_periods_sum_the
     ("stop", "met", "left", "percent"), [("06-10 00:43:12", True, 0, 99.9), ("06-10 00:43:13", False, -1, 99.899)]
 )
 def test_availability_is_never_rounded_across_the_sla_target(web, stop, met, left, percent):
-    found = measured(web, ("06-10 00:00", stop, DOWN), target=99.9)
-    assert [found[name] for name in ("budget", "met", "budget_left", "availability")] == [2592, met, left, percent]
+    sla = measured(web, ("06-10 00:00", stop, DOWN), target=99.9)
+    assert [sla[name] for name in ("budget", "met", "budget_left", "availability")] == [2592, met, left, percent]
 
 
 def test_an_unfinished_period_has_the_error_budget_of_the_entire_period(web):
@@ -277,7 +277,7 @@ def category_by_hand(moment, terms, statuses, corrections):
             if counts_as != "measured":
                 return counts_as
             break
-    status = statuses[max(each for each in statuses if each <= moment)]
+    status = statuses[max(changed_at for changed_at in statuses if changed_at <= moment)]
     return {OK: "up", WARNING: "up", DOWN: "down", EXCUSED: "excused", SILENT: "no_data", UNKNOWN: terms["unknown"]}[
         status
     ]

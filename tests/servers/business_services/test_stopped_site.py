@@ -22,7 +22,7 @@ pytestmark = [
 ]
 
 DEFINITIONS = [
-    {"id": "web", "members": [{"entity": each} for each in WEB], "needs": 2},
+    {"id": "web", "members": [{"entity": entity_id} for entity_id in WEB], "needs": 2},
     {"id": "shop", "members": [{"business_service": "web"}, {"entity": DATABASE}]},
     {"id": "pay", "members": [{"entity": DATABASE}]},
 ]

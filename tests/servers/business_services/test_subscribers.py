@@ -97,7 +97,7 @@ class MailingShop(Shop):
         return self.inbox.mails[before:]
 
     def states(self):
-        return {each["address"]: each["state"] for each in self.get(f"{API}/subscribers")}
+        return {subscriber["address"]: subscriber["state"] for subscriber in self.get(f"{API}/subscribers")}
 
 
 def text_of(mail, kind="plain"):
@@ -117,11 +117,11 @@ def site(web):
     inbox = SelectiveInbox()
     smtp = Controller(inbox, hostname=HOST, port=free_port())
     smtp.start()
-    found = MailingShop(web, inbox)
-    found.save("mail-server", "default", host=HOST, port=smtp.port, security="none", sender="status@example.org")
-    yield found
+    shop = MailingShop(web, inbox)
+    shop.save("mail-server", "default", host=HOST, port=smtp.port, security="none", sender="status@example.org")
+    yield shop
     inbox.release.set()
-    found.sender.close()
+    shop.sender.close()
     smtp.stop()
 
 
@@ -138,7 +138,7 @@ def test_an_unconfirmed_address_gets_one_mail_after_100_submissions_and_no_updat
 def test_only_a_pressed_button_confirms_and_only_within_48_hours(site):
     site.sign_up(ANN)
     site.sign_up(BOB)
-    links = {each["To"]: link_in(each, "confirm") for each in site.deliver()}
+    links = {mail["To"]: link_in(mail, "confirm") for mail in site.deliver()}
     assert "<button" in site.visit("GET", links[ANN]).text
     assert site.states() == {ANN: "unconfirmed", BOB: "unconfirmed"}
 
@@ -160,14 +160,14 @@ def test_the_form_neither_reveals_nor_changes_a_subscription(site):
 def test_sign_ups_are_limited_for_each_client_and_each_page(site, monkeypatch):
     monkeypatch.setattr(sign_up, "MAX_PER_PAGE", 21)
     assert [site.sign_up(f"{number}@example.org").status_code for number in range(22)] == [200] * 20 + [429] * 2
-    assert [site.sign_up(each, client="192.0.2.2").status_code for each in (ANN, BOB)] == [200, 429]
+    assert [site.sign_up(address, client="192.0.2.2").status_code for address in (ANN, BOB)] == [200, 429]
     site.now += HOUR
     assert site.sign_up(BOB).status_code == 200
 
 
 def test_signing_up_needs_an_allowed_address_and_access_to_the_page(site):
     site.configure(subscriber_domains=["Example.org"])
-    assert [site.sign_up(each).status_code for each in (ANN, "ann@example.com", "ann")] == [200, 400, 400]
+    assert [site.sign_up(address).status_code for address in (ANN, "ann@example.com", "ann")] == [200, 400, 400]
     for fields in ({"subscriptions": False}, {"access": "off"}, {"access": "private"}, {"access": "link"}):
         site.configure(**fields)
         assert site.sign_up(BOB).status_code == 404
@@ -184,7 +184,7 @@ def test_a_get_changes_nothing_and_the_one_click_post_also_stops_queued_mail(sit
     assert dict(mail.raw_items())["List-Unsubscribe"] == f"<{SITE}{link}>"
     assert mail["List-Unsubscribe-Post"] == "List-Unsubscribe=One-Click"
     assert site.visit("GET", link).status_code == 200
-    assert [each["queued"] for each in site.get(f"{API}/subscribers")] == [1]
+    assert [subscriber["queued"] for subscriber in site.get(f"{API}/subscribers")] == [1]
 
     assert (
         site.visit("POST", link, data={"List-Unsubscribe": "One-Click"}, content_type=content_type).status_code == 200
@@ -261,7 +261,7 @@ def test_a_deferred_mailbox_gets_its_mails_in_order_and_bad_ones_stop_nobody(sit
     assert "550 No such user" in site.get(f"{API}/subscribers?search=gone")[0]["error"]
 
     site.inbox.errors = {}
-    assert [(each["To"], each["Subject"]) for each in site.deliver(after=60)] == [
+    assert [(mail["To"], mail["Subject"]) for mail in site.deliver(after=60)] == [
         (ANN, "[Acme] Investigating: Checkout fails"),
         (ANN, "[Acme] Resolved: Checkout fails"),
     ]
@@ -340,7 +340,7 @@ def test_withdrawn_and_day_old_updates_are_not_mailed(site):
 
     site.call("DELETE", f"{API}/updates/{mistake['_id']}")
     site.configure()
-    assert [each["Subject"] for each in site.deliver(after=HOUR)] == ["[Acme] Investigating: Two lines"]
+    assert [mail["Subject"] for mail in site.deliver(after=HOUR)] == ["[Acme] Investigating: Two lines"]
 
 
 @pytest.mark.parametrize("change", ["off", "private", "new link"])

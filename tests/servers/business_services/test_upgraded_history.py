@@ -22,8 +22,8 @@ def test_a_closed_period_of_an_earlier_release_keeps_its_figures(shop):
 
     def assert_unchanged():
         for path in ("/sla?business_service=shop&", "/business-services/shop/sla?"):
-            [found] = shop.get(f"{path}period=2037-10-23")
-            assert {name: found[name] for name in expected} == expected
+            [sla] = shop.get(f"{path}period=2037-10-23")
+            assert {name: sla[name] for name in expected} == expected
 
     assert_unchanged()
     shop.restart()

@@ -61,9 +61,9 @@ class Site:
 
         def running() -> bool:
             living = leases.instances(self.db, 5.0)
-            held = {number for found in living for number in found["partitions"]}
+            held = {number for instance in living for number in instance["partitions"]}
             complete = len(held) == chain.partitions or not shared
-            return complete and sum(found["state"] == "running" for found in living) == expected
+            return complete and sum(instance["state"] == "running" for instance in living) == expected
 
         eventually(running, 60)
 
@@ -89,8 +89,8 @@ class Site:
     def counters(self) -> dict[str, dict[str, float]]:
         """Return the counters of all engines, summed over instances."""
         sums: dict[str, dict[str, float]] = {}
-        for found in leases.all_instances(self.db):
-            for engine, tally in found["counters"].items():
+        for instance in leases.all_instances(self.db):
+            for engine, tally in instance["counters"].items():
                 own = sums.setdefault(engine, dict.fromkeys(tally, 0))
                 for name, value in tally.items():
                     own[name] += value
@@ -166,7 +166,7 @@ def _is_free(link: Connection, name: str) -> bool:
     marking = ConfirmingPublisher(link)
     marking.send("", name, b"a mark")
     marking.flush(30)
-    found = channel.queue_declare(name, passive=True)
+    queue = channel.queue_declare(name, passive=True)
     channel.queue_purge(name)
     channel.close()
-    return int(found.message_count) > 0 and int(found.consumer_count) == 0
+    return int(queue.message_count) > 0 and int(queue.consumer_count) == 0

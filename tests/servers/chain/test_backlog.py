@@ -54,11 +54,11 @@ def kill_worker(site):
 def assert_applied_once(site, event_ids, rounds):
     eventually(lambda: stored(site) >= len(event_ids), 300)
     site.await_count(len(event_ids), connector="test")
-    assert Counter(each["_id"] for each in logged(site.db, connector="test")) == Counter(event_ids)
+    assert Counter(event["_id"] for event in logged(site.db, connector="test")) == Counter(event_ids)
     assert site.db.dead_letters.count_documents({}) == 0
-    found = alarms.open_alarms(site.db, [f"component:host{host}" for host in range(HOSTS)])
-    assert Counter(alarm.state for alarm in found.values()) == {2 - (rounds - 1) % 2: HOSTS}
-    for alarm in list(found.values())[::50]:
+    open_alarms = alarms.open_alarms(site.db, [f"component:host{host}" for host in range(HOSTS)])
+    assert Counter(alarm.state for alarm in open_alarms.values()) == {2 - (rounds - 1) % 2: HOSTS}
+    for alarm in list(open_alarms.values())[::50]:
         steps = steps_of(site.db, site.db.alarms.find_one({"_id": alarm.id}))
         causes = [step["e"] for step in steps if step["type"] in ("stateinc", "statedec")]
         assert causes == [f"flip-{turn}-{alarm.component.removeprefix('host')}" for turn in range(rounds)]
@@ -122,7 +122,7 @@ def test_two_shards_lose_nothing_when_killed_and_their_backup_restores(sharded_s
     for name in SHARD_KEYS.keys() - {"metrics_hourly"}:
         # The counts in MongoDB's statistics can be wrong after a kill. Validation corrects them.
         assert db.command("validate", name)["valid"]
-        assert [each["count"] > 0 for each in db[name].aggregate([{"$collStats": {"count": {}}}])] == [True, True]
+        assert [stats["count"] > 0 for stats in db[name].aggregate([{"$collStats": {"count": {}}}])] == [True, True]
     assert statistics.sizes(db)["collections"]["alarms"]["count"] == HOSTS
 
     restored = db.client["restored"]
@@ -135,5 +135,5 @@ def test_two_shards_lose_nothing_when_killed_and_their_backup_restores(sharded_s
     dump.dump(db, parts.append)
     expected = content(db)
     load.load(db, "at rest", parts)
-    assert {name: found[0] for name, found in content(db).items()} == {name: had[0] for name, had in expected.items()}
+    assert {name: loaded[0] for name, loaded in content(db).items()} == {name: had[0] for name, had in expected.items()}
     shard(db)

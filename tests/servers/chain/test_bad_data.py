@@ -77,7 +77,7 @@ def test_an_unwritable_document_becomes_a_dead_letter_without_blocking_its_batch
     start(site)
     site.await_count(4, connector="test")
     eventually(lambda: site.db["dead_letters"].count_documents({}) == 2)
-    reasons = [found["reason"] for found in site.db["dead_letters"].find()]
+    reasons = [dead_letter["reason"] for dead_letter in site.db["dead_letters"].find()]
     assert all("cannot hold" in reason for reason in reasons)
     assert site.db["alarms"].count_documents({"open": True}) == 4
     feed.events([check(name, 0) for name in ("first", "unwritable2", "last")], size=3)
@@ -158,7 +158,7 @@ def test_every_kind_of_bad_event_is_a_dead_letter_that_names_its_field(site, fee
     feed.send([body for body, _ in BAD.values()])
     feed.events([check("good", 0, event_id="one"), check("good", 0, event_id="one")], size=2)
     eventually(lambda: site.db["dead_letters"].count_documents({}) >= len(BAD))
-    letters = {found["body"]: found for found in site.db["dead_letters"].find()}
+    letters = {dead_letter["body"]: dead_letter for dead_letter in site.db["dead_letters"].find()}
     assert len(letters) == len(BAD)
     for name, (body, field) in BAD.items():
         assert letters[body]["field"].startswith(field), f"{name}: {letters[body]['field']}"
@@ -179,14 +179,14 @@ def test_a_check_with_an_invalid_optional_field_is_stored_with_a_warning(site, f
     feed.send(bodies)
 
     def mended() -> bool:
-        return len([each for each in logged(site.db) if each["component"].startswith("mended-")]) == len(
+        return len([event for event in logged(site.db) if event["component"].startswith("mended-")]) == len(
             ACCEPTED_WITH_WARNING
         )
 
     eventually(mended)
     for place, (name, (_, field)) in enumerate(ACCEPTED_WITH_WARNING.items()):
-        [found] = logged(site.db, component=f"mended-{place}")
-        assert found["warnings"][0].startswith(field), name
+        [logged_event] = logged(site.db, component=f"mended-{place}")
+        assert logged_event["warnings"][0].startswith(field), name
     assert site.db["dead_letters"].count_documents({}) == 0
 
 
@@ -200,7 +200,7 @@ def test_labels_with_dots_are_read_back_as_sent(site, feed):
     site.await_count(1, connector="test")
     expected = {"labels": labels, "x.y": 1, "$where": 2}
     assert event_log.get(site.db, "one")["extra"] == expected
-    assert [each["extra"] for each in events.listing(site.db, events.EventQuery(component="labelled")).data] == [
+    assert [event["extra"] for event in events.listing(site.db, events.EventQuery(component="labelled")).data] == [
         expected
     ]
     entity = "component:labelled"
@@ -217,12 +217,14 @@ def test_event_counts_are_recorded_per_source(site, feed):
 
     def counted() -> bool:
         living = site.db["leases"].find({"sources": {"$exists": True}})
-        return {"source": source, "warnings": 2, "refused": 1} in [one for each in living for one in each["sources"]]
+        return {"source": source, "warnings": 2, "refused": 1} in [
+            one for instance in living for one in instance["sources"]
+        ]
 
     eventually(counted)
 
     def told() -> bool:
-        found = logged(site.db, resource=f"source {source}")
-        return any(item["metric"] == "cps_warnings" for each in found for item in each["perf_data_array"])
+        source_events = logged(site.db, resource=f"source {source}")
+        return any(item["metric"] == "cps_warnings" for event in source_events for item in event["perf_data_array"])
 
     eventually(told)

@@ -60,7 +60,7 @@ def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, gr
     assert entity is not None
     assert (entity["parents"], entity["connectors"]) == (["component:web"], ["connector:test/chain"])
     measured = metrics.names(site.db, metrics.MetricQuery(entity_id="component:web")).data
-    assert {(found["_id"]["m"], found["u"]) for found in measured} == {("time", "s"), ("size", "B")}
+    assert {(metric["_id"]["m"], metric["u"]) for metric in measured} == {("time", "s"), ("size", "B")}
     series = metrics.window(site.db, "component:web", "time", 0, 4e9)
     assert series is not None
     assert series.points[-1][1] == 3.0
@@ -79,11 +79,13 @@ def test_event_counters_balance_from_one_engine_to_the_next(site, feed, grouping
     order = ["cleaner_events", "event_filter", "context", "alarm", "perfdata", "eventstore"]
 
     def balanced() -> bool:
-        found = site.counters()
-        each = all(tally["in"] == tally["forwarded"] + tally["dropped"] + tally["dead"] for tally in found.values())
-        hops = all(found[a]["forwarded"] == found[b]["in"] for a, b in pairwise(order))
-        told = found["cleaner_events"]["dead"] == 2 and found["event_filter"]["dropped"] == 1
-        return each and hops and told
+        counters = site.counters()
+        is_balanced = all(
+            tally["in"] == tally["forwarded"] + tally["dropped"] + tally["dead"] for tally in counters.values()
+        )
+        hops = all(counters[a]["forwarded"] == counters[b]["in"] for a, b in pairwise(order))
+        told = counters["cleaner_events"]["dead"] == 2 and counters["event_filter"]["dropped"] == 1
+        return is_balanced and hops and told
 
     eventually(balanced)
 
@@ -95,7 +97,7 @@ def test_dead_letters_keep_bytes_reason_and_origin(site, feed):
     feed.events([check("good", 0), check("bad", "abc"), check("good", 0)], size=3)
     site.await_count(2, connector="test")
     eventually(lambda: site.db["dead_letters"].count_documents({}) == 4)
-    letters = {found["body"]: found for found in site.db["dead_letters"].find()}
+    letters = {dead_letter["body"]: dead_letter for dead_letter in site.db["dead_letters"].find()}
     assert letters[b"\xff\xfe"]["field"] == "body"
     assert letters[b"\xff\xfe"]["routing_key"] == "some.key"
     assert letters[b"\xff\xfe"]["exchange"] == "canopsis.events"
@@ -111,9 +113,9 @@ def test_alarm_ends_resolved_after_its_delay(site, feed, alerts):
     site.start()
     feed.events([check("disk", 2), check("disk", 0)])
     eventually(lambda: site.db["alarms"].count_documents({"component": "disk", "open": False}) == 1)
-    found = site.db["alarms"].find_one({"component": "disk"})
-    assert found is not None
-    steps = [step["type"] for step in steps_of(site.db, found)]
+    alarm = site.db["alarms"].find_one({"component": "disk"})
+    assert alarm is not None
+    steps = [step["type"] for step in steps_of(site.db, alarm)]
     assert steps == ["stateinc", "statusinc", "statedec", "statusdec", "resolve"]
     eventually(lambda: alerts.kinds("disk") == ["opened", "changed", "resolved"])
     feed.events([check("disk", 1)])
@@ -124,8 +126,8 @@ def test_idle_engines_still_publish_their_own_metrics(site):
     site.start()
     for engine in ("cleaner_events", "collectdgw", "alarm", "eventstore"):
         eventually(lambda engine=engine: logged(site.db, resource=f"Engine_{engine}"))
-    [*_, found] = logged(site.db, resource="Engine_alarm")
-    assert {item["metric"] for item in found["perf_data_array"]} == set(METRICS)
+    [*_, last_event] = logged(site.db, resource="Engine_alarm")
+    assert {item["metric"] for item in last_event["perf_data_array"]} == set(METRICS)
 
 
 def test_collectd_messages_become_metrics(site, feed):
@@ -139,7 +141,7 @@ def test_collectd_messages_become_metrics(site, feed):
     )
     eventually(lambda: logged(site.db, entity_id="resource:h1/load"))
     eventually(lambda: logged(site.db, entity_id="resource:h1/cpu-0"))
-    rates = [each["perf_data_array"] for each in logged(site.db, entity_id="resource:h1/cpu-0")]
+    rates = [event["perf_data_array"] for event in logged(site.db, entity_id="resource:h1/cpu-0")]
     assert [item["value"] for items in rates for item in items] == [50.0]
     feed.send([b"PUTVAL broken"], COLLECTD, "collectd")
     eventually(lambda: site.db["dead_letters"].count_documents({"engine": "collectdgw"}) == 1)
@@ -160,11 +162,11 @@ def test_a_message_that_the_broker_dead_letters_is_stored_with_its_reason(site, 
     link.close()
     site.start()
     eventually(lambda: site.db["dead_letters"].count_documents({"engine": "dead_letters"}) == 1)
-    found = site.db["dead_letters"].find_one()
-    assert found is not None
-    assert found["body"] == b'[{"poison": 1}]'
-    assert "Engine_event_filter.00" in found["reason"]
-    assert "x-death" in found["headers"]
+    dead_letter = site.db["dead_letters"].find_one()
+    assert dead_letter is not None
+    assert dead_letter["body"] == b'[{"poison": 1}]'
+    assert "Engine_event_filter.00" in dead_letter["reason"]
+    assert "x-death" in dead_letter["headers"]
 
 
 def test_every_event_of_a_multi_megabyte_array_is_stored(site, feed):

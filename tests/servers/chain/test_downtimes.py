@@ -70,5 +70,5 @@ def test_no_window_is_made_for_a_disabled_entity_or_without_a_period(site):
     site.db[entities.COLLECTION].insert_one({"_id": "component:off", "type": "component", "enabled": False})
     effects = processed(site, downtime("off"), downtime("web1", end=0))
     write.apply(site.db, effects.write)
-    assert (windows(site), [each.event_id for each in effects.drop]) == ([], ["e0"])
+    assert (windows(site), [event.event_id for event in effects.drop]) == ([], ["e0"])
     assert effects.envelope.trail["e1"][0].what == "made no maintenance window"

@@ -27,9 +27,9 @@ def save(site, name: str, kind: str, pattern: Any, **fields: Any):
 
 
 def counts(site, name: str) -> dict[str, Any]:
-    found = rules.get(site.db, FILTER, name)
-    assert found is not None
-    told: dict[str, Any] = found["counts"]
+    rule = rules.get(site.db, FILTER, name)
+    assert rule is not None
+    told: dict[str, Any] = rule["counts"]
     return told
 
 
@@ -48,7 +48,7 @@ def test_a_rule_change_reaches_all_workers_within_two_seconds(site, feed):
         feed.events([check(f"during{sent}", 0)])
     feed.events([check(name, 0, event_id=f"late-{name}") for name in names])
     eventually(lambda: site.counters()["event_filter"]["dropped"] >= len(names))
-    assert not [each for each in logged(site.db) if each["_id"].startswith("late")]
+    assert not [event for event in logged(site.db) if event["_id"].startswith("late")]
     rules.delete(site.db, FILTER, "all")
 
     def passes() -> bool:
@@ -97,9 +97,14 @@ def test_an_event_rewritten_to_another_entity_moves_to_that_entitys_partition(si
     assert site.db["entities"].find_one({"_id": "component:here"}) is None
 
     def balanced() -> bool:
-        found = site.counters()
-        each = all(tally["in"] == tally["forwarded"] + tally["dropped"] + tally["dead"] for tally in found.values())
-        return each and found["event_filter"]["in"] == found["cleaner_events"]["forwarded"] == found["context"]["in"]
+        counters = site.counters()
+        is_balanced = all(
+            tally["in"] == tally["forwarded"] + tally["dropped"] + tally["dead"] for tally in counters.values()
+        )
+        return (
+            is_balanced
+            and counters["event_filter"]["in"] == counters["cleaner_events"]["forwarded"] == counters["context"]["in"]
+        )
 
     eventually(balanced)
 
@@ -118,4 +123,4 @@ def test_repartitioned_events_are_processed_once_and_in_order_despite_worker_cra
             site.chain.add("worker")
         load.await_turns(10)
         check_everything(site, load)
-    assert not [each for each in logged(site.db) if each["component"].startswith("old-")]
+    assert not [event for event in logged(site.db) if event["component"].startswith("old-")]

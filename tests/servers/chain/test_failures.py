@@ -91,8 +91,8 @@ def check_everything(site, load: Load):
 
 
 def last_output(site, number: int) -> str:
-    found = site.db["alarms"].find_one({"entity_id": f"component:entity{number}", "open": True})
-    return found["output"] if found else ""
+    alarm = site.db["alarms"].find_one({"entity_id": f"component:entity{number}", "open": True})
+    return alarm["output"] if alarm else ""
 
 
 def last_of(load: Load) -> list[str]:
@@ -153,7 +153,7 @@ def test_partitions_move_between_workers_in_order(site):
 
 
 def held(site) -> list[list[int]]:
-    return [found["partitions"] for found in leases.instances(site.db, 9.0, "worker")]
+    return [instance["partitions"] for instance in leases.instances(site.db, 9.0, "worker")]
 
 
 @pytest.mark.long
@@ -209,11 +209,11 @@ def test_a_fenced_worker_discards_its_cache_and_rereads_the_alarm(site, feed):
     site.db["alarms"].update_one({"component": "fenced"}, {"$set": {"ack": mark}, "$inc": {"rev": 1}})
     feed.events([check("fenced", 1, event_id="second")])
     eventually(lambda: site.db["alarms"].count_documents({"component": "fenced", "state": 1}) == 1)
-    found = site.db["alarms"].find_one({"component": "fenced"})
-    assert found is not None
-    assert found["ack"]["author"] == "other"
-    assert [step["e"] for step in steps_of(site.db, found)] == ["first", "first", "second"]
-    assert found["rev"] == 3
+    alarm = site.db["alarms"].find_one({"component": "fenced"})
+    assert alarm is not None
+    assert alarm["ack"]["author"] == "other"
+    assert [step["e"] for step in steps_of(site.db, alarm)] == ["first", "first", "second"]
+    assert alarm["rev"] == 3
     assert "fenced" in site.chain.logs()
 
 

@@ -34,7 +34,7 @@ KINDS = {
 
 
 def count_dead_letters(site) -> int:
-    return sum(found["count"] for found in site.db["dead_letters"].find({}, {"count": 1}))
+    return sum(dead_letter["count"] for dead_letter in site.db["dead_letters"].find({}, {"count": 1}))
 
 
 def pids(site) -> dict[str, int]:
@@ -53,10 +53,10 @@ def test_malformed_headers_crash_no_engine(site, feed):
     site.await_count(len(KINDS) + 1, connector="test")
     eventually(lambda: count_dead_letters(site) == len(KINDS))
     assert pids(site) == before
-    for found in site.db["dead_letters"].find():
-        assert found["field"] == "state"
-        assert found["headers"]
-        assert abs(found["received"].timestamp() - time.time()) < 600
+    for dead_letter in site.db["dead_letters"].find():
+        assert dead_letter["field"] == "state"
+        assert dead_letter["headers"]
+        assert abs(dead_letter["received"].timestamp() - time.time()) < 600
 
 
 def test_malformed_headers_in_the_dead_letter_queue_crash_no_engine(site):
@@ -123,8 +123,8 @@ def test_a_forged_receive_time_header_does_not_affect_event_timestamps(site):
         del event["timestamp"]
         send(site.broker.settings(), EVENTS, [with_headers(json.dumps(event).encode(), stamp)])
     site.await_count(len(hours), connector="test")
-    for found in logged(site.db, connector="test"):
-        assert abs(found["timestamp"] - time.time()) < 600
+    for logged_event in logged(site.db, connector="test"):
+        assert abs(logged_event["timestamp"] - time.time()) < 600
 
 
 def test_one_bad_document_of_an_earlier_release_does_not_stop_the_others(site):
@@ -168,9 +168,9 @@ def test_repeats_of_the_same_bad_value_are_counted_in_one_dead_letter(site, feed
     feed.send(events)
     site.start()
     eventually(lambda: count_dead_letters(site) == 100)
-    found = list(site.db["dead_letters"].find())
-    assert sorted((letter["engine"], letter["count"]) for letter in found) == [
+    dead_letters = list(site.db["dead_letters"].find())
+    assert sorted((letter["engine"], letter["count"]) for letter in dead_letters) == [
         ("cleaner_events", 50),
         ("collectdgw", 50),
     ]
-    assert all(letter["first"] <= letter["last"] == letter["received"] for letter in found)
+    assert all(letter["first"] <= letter["last"] == letter["received"] for letter in dead_letters)

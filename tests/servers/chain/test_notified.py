@@ -99,9 +99,9 @@ def test_temporary_delivery_failures_are_retried_and_rejections_are_not(site, fe
     site.await_running()
     feed.events([check("web", 2)])
     eventually(lambda: stored(site, state="failed"))
-    (found,) = stored(site)
-    assert (found["attempts"], found["reason"], receiver.bodies) == (3, "400 Bad Request: thank you", [])
-    assert notifications.retry(site.db, found["_id"], "ann", found["queued"])
+    (notification,) = stored(site)
+    assert (notification["attempts"], notification["reason"], receiver.bodies) == (3, "400 Bad Request: thank you", [])
+    assert notifications.retry(site.db, notification["_id"], "ann", notification["queued"])
     eventually(lambda: stored(site, state="sent", attempts=1, retried_by="ann"))
     assert len(receiver.bodies) == 1
     save(site, f"http://127.0.0.1:{free_port()}/", "nobody")

@@ -80,7 +80,7 @@ class FlakyReceiver(Receiver):
 
     def _keep(self, lane: str, body: dict):
         # One message reports both the opening and the end of a problem that is already past.
-        said = tuple((each["alarm_id"], word) for each in body.get("folded") or [body] for word in each["happened"])
+        said = tuple((alert["alarm_id"], word) for alert in body.get("folded") or [body] for word in alert["happened"])
         self.taken[lane].append(Arrival(self._clock.now(), body["notification_id"], said))
 
 
@@ -107,7 +107,7 @@ class Alarms:
             for lane, name in named
         ]
         self._db[alarms.COLLECTION].insert_many(msgspec.to_builtins(new))
-        self._open |= {each.id: each for each in new}
+        self._open |= {alarm.id: alarm for alarm in new}
         self._tell(new, "opened")
 
     def end(self):
@@ -175,15 +175,17 @@ class Trial:
 
     def _check_limit(self):
         taken = self.receiver.taken["limited"]
-        last = {said: each for each in taken for said in each.said}
+        last = {said: request for request in taken for said in request.said}
         # Exclude requests that a crash repeated, because they may have been read after the clock jumped.
-        times = [each.at for each in taken if last[each.said[0]] is each]
+        times = [request.at for request in taken if last[request.said[0]] is request]
         assert all(later - first >= 60 for first, later in zip(times, times[LIMIT:], strict=False))
-        assert any(len(each.said) > 1 for each in taken)
+        assert any(len(request.said) > 1 for request in taken)
 
 
 def _check(taken: list[Arrival], owed: set[NotifiedChange]):
-    first = {said: place for place, said in enumerate(dict.fromkeys(said for each in taken for said in each.said))}
+    first = {
+        said: place for place, said in enumerate(dict.fromkeys(said for request in taken for said in request.said))
+    }
     assert first.keys() == owed
     assert [alarm for alarm, word in owed if word == "opened" and first[alarm, word] > first[alarm, "resolve"]] == []
 
@@ -213,7 +215,7 @@ def test_killing_the_sender_loses_no_message_and_repeats_at_most_one_per_receive
     kills = trial.play(kills=len(KINDS), bulk=1).total()
     for lane, taken in trial.receiver.taken.items():
         # On a busy machine, the short timeout also hits requests that the silent receiver accepts.
-        assert lane == "silent" or len(taken) - len({each.key for each in taken}) <= kills
+        assert lane == "silent" or len(taken) - len({request.key for request in taken}) <= kills
 
 
 @pytest.mark.long
@@ -239,7 +241,7 @@ def test_a_kill_at_any_point_loses_no_step_of_a_ladder(trial):
 
     for name in LADDER:
         # A crash can repeat a request, but only with the same id.
-        by_id = {each.key: each.said for each in trial.receiver.taken[name]}
+        by_id = {request.key: request.said for request in trial.receiver.taken[name]}
         assert sorted(change for said in by_id.values() for change in said) == sorted(source.owed["ladder"])
     sys.stdout.write(f"\nkilled {dict(kills)}\n")
 
@@ -249,9 +251,9 @@ def test_a_kill_at_any_point_loses_no_step_of_a_ladder(trial):
 def test_200_kills_lose_nothing_and_repeat_less_than_one_message_in_a_hundred(trial):
     # Each kill repeats the one or two messages in flight, so the ratio depends on the traffic between kills.
     deaths = trial.play(kills=200, bulk=120)
-    taken = [each for lane in trial.receiver.taken.values() for each in lane]
-    counts = Counter(said for each in taken for said in each.said)
-    repeats, digests = counts.total() - len(counts), len({each.key for each in taken if len(each.said) > 1})
+    taken = [request for lane in trial.receiver.taken.values() for request in lane]
+    counts = Counter(said for request in taken for said in request.said)
+    repeats, digests = counts.total() - len(counts), len({request.key for request in taken if len(request.said) > 1})
     figures = f"{len(counts)} messages, {digests} digests, {repeats} repeats ({repeats / len(counts):.2%})"
     sys.stdout.write(f"\nseed {SEED}: {figures}; killed {dict(sorted(deaths.items()))}\n")
     assert len(deaths) == 2 * len(KINDS)

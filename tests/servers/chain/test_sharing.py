@@ -68,7 +68,7 @@ class TestLeases:
         going.end()
         staying.announce()
         assert staying.wanted == frozenset(range(8))
-        assert [found["pid"] for found in leases.all_instances(site.db)] == [1]
+        assert [instance["pid"] for instance in leases.all_instances(site.db)] == [1]
 
     def test_a_restarted_instance_gets_the_same_partitions(self, site):
         for number in (1, 2):
@@ -80,9 +80,9 @@ class TestLeases:
 
     def test_a_lease_records_the_process_host_number_and_pid(self, site):
         lease(site, 1).announce()
-        (found,) = leases.instances(site.db, 5.0, "worker")
-        assert (found["process"], found["host"], found["n"], found["pid"]) == ("worker", "host1", 1, 1)
-        assert 0 <= found["age"] < 5
+        (instance,) = leases.instances(site.db, 5.0, "worker")
+        assert (instance["process"], instance["host"], instance["n"], instance["pid"]) == ("worker", "host1", 1, 1)
+        assert 0 <= instance["age"] < 5
 
 
 class Counting(AlarmEngine):
@@ -151,12 +151,12 @@ class TestReads:
         engine, ctx = AlarmEngine(AlarmOptions(), 4), StoreContext(site.db)
         events = [normalise(check(name, 2, event_id=f"id-{name}"), NOW) for name in ("a", "b")]
         write.apply(site.db, engine.process(Batch(events), ctx).write)
-        found = ctx.ask(alarms.open_alarms, ["component:a", "component:b", "component:c"])
-        assert {entity: (alarm.state, alarm.rev) for entity, alarm in found.items()} == {
+        open_alarms = ctx.ask(alarms.open_alarms, ["component:a", "component:b", "component:c"])
+        assert {entity: (alarm.state, alarm.rev) for entity, alarm in open_alarms.items()} == {
             "component:a": (2, 1),
             "component:b": (2, 1),
         }
-        assert "id-a" in found["component:a"].written_by
+        assert "id-a" in open_alarms["component:a"].written_by
         assert [alarm.entity_id for alarm in ctx.ask(alarms.latest, ["component:a", "component:c"])] == ["component:a"]
 
     def test_a_new_engine_continues_from_the_stored_alarm_state(self, site):
@@ -190,10 +190,10 @@ def test_an_unpartitioned_process_has_one_active_instance_and_fails_over_to_the_
     site.await_running(3)
 
     def taken() -> list[int]:
-        found = {
+        counts_by_pid = {
             one["pid"]: one["counters"]["cleaner_events"]["in"] for one in leases.instances(site.db, 5.0, "cleaner")
         }
-        return [found.get(each.pid, 0) for each in (first, second)]
+        return [counts_by_pid.get(cleaner.pid, 0) for cleaner in (first, second)]
 
     feed.events([check(f"c{number % 50}", 0, event_id=f"n{number}") for number in range(1000)])
     site.await_count(1000, connector="test")

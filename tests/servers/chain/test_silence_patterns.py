@@ -20,7 +20,7 @@ def test_a_silence_matches_severity_entity_fields_and_tags_and_releases_alarms_t
         [check("a", 1, team="ops"), check("b", 1, team="ops", infos={"site": "lyon"}), check("c", 2, team="ops")]
     )
     eventually(lambda: site.db[alarms.COLLECTION].count_documents({}) == 3)
-    pattern = pattern_of([read(each) for each in ("severity=warning", "team=~o.s", "site!=lyon")])
+    pattern = pattern_of([read(matcher) for matcher in ("severity=warning", "team=~o.s", "site!=lyon")])
     rules.put(site.db, rules.update_of(KIND.name, MaintenanceWindow(id="silence", type="pause", pattern=pattern), ""))
     eventually(lambda: covered() == {"a"})
     feed.events([check("later", 1, tags=["team:ops"]), check("a", 2)])

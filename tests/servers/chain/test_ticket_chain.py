@@ -22,8 +22,8 @@ def test_two_rules_share_one_ticket_an_operator_opens_another_and_resolution_clo
 
     site.configure(with_options(default_chain(partitions=4, beat_interval=0.5), "alarm", resolve_delay=0.0))
     with serving(JiraCloud()) as jira, serving(Glpi()) as glpi:
-        for each in (jira, glpi):
-            receiver = {"id": each.kind, "notifier": each.kind, "settings": each.settings()}
+        for system in (jira, glpi):
+            receiver = {"id": system.kind, "notifier": system.kind, "settings": system.settings()}
             rules.put(site.db, RuleUpdate("receiver", receiver))
         for name in ("one", "two"):
             rule = {"id": name, "pattern": {"connector": "test"}, "to": ["jira"], "after": "0s"}
@@ -39,5 +39,5 @@ def test_two_rules_share_one_ticket_an_operator_opens_another_and_resolution_clo
         eventually(lambda: [number[:2] for number in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
 
         feed.events([check("web", 0, resource="disk")])
-        eventually(lambda: [each.end for each in (*jira.tickets, *glpi.tickets)] == ["Done", "solved"])
+        eventually(lambda: [ticket.end for ticket in (*jira.tickets, *glpi.tickets)] == ["Done", "solved"])
         assert tickets.pending_events(site.db) == []

@@ -40,8 +40,8 @@ def restart_worker(site):
     worker = site.chain.processes["worker"]
 
     def holds() -> bool:
-        mine = [found for found in leases.instances(site.db, 5.0, "worker") if found["pid"] == worker.pid]
-        return [len(found["partitions"]) for found in mine] == [site.chain.settings.partitions]
+        mine = [instance for instance in leases.instances(site.db, 5.0, "worker") if instance["pid"] == worker.pid]
+        return [len(instance["partitions"]) for instance in mine] == [site.chain.settings.partitions]
 
     eventually(holds, 60)
 
@@ -147,8 +147,8 @@ class TestLongLived:
             begin, turn = begin + size, turn + 1
             engine = engine if turn % 3 else AlarmEngine(AlarmOptions(), 4)
         store.close()
-        (found,) = alarms_of(site, "old")
-        yield found
+        (alarm,) = alarms_of(site, "old")
+        yield alarm
 
     @staticmethod
     def change(db: Store, store: RetryingStore, engine: AlarmEngine, numbers: range, now: float):
@@ -182,12 +182,12 @@ class TestLongLived:
         site.db["alarms"].update_one({}, {"$set": {"steps": [step | {"e": f"o{at}"} for at in range(1200)]}})
         feed_one = normalise(check("old", 1, event_id="next", timestamp=now), now)
         write.apply(site.db, AlarmEngine(AlarmOptions(), 4).process(Batch([feed_one]), StoreContext(site.db)).write)
-        (found,) = alarms_of(site, "old")
-        assert (found["state"], found["steps"][0]["type"], found["steps"][0]["value"]) == (1, "statecounter", 1200)
+        (alarm,) = alarms_of(site, "old")
+        assert (alarm["state"], alarm["steps"][0]["type"], alarm["steps"][0]["value"]) == (1, "statecounter", 1200)
         parts = site.db[alarm_steps.COLLECTION].find()
         assert [len(part["segments"]) for part in parts] == [10, 2]
-        archived = alarm_steps.steps_of_events(site.db, {found["older"]: {"o1199", "o1099"}})
-        assert [step.e for step in archived[found["_id"]]] == ["o1099", "o1199"]
+        archived = alarm_steps.steps_of_events(site.db, {alarm["older"]: {"o1199", "o1099"}})
+        assert [step.e for step in archived[alarm["_id"]]] == ["o1099", "o1199"]
 
 
 def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site, now):
@@ -195,11 +195,11 @@ def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site, n
     for _ in range(2):
         effects = EventStore().process(Batch([normalise(raw, now) for raw in raws]), StoreContext(site.db))
         write.apply(site.db, effects.write)
-    found = {each["component"]: each for each in logged(site.db)}
+    events_by_component = {event["component"]: event for event in logged(site.db)}
     assert site.count() == 2
-    assert found["web"]["_id"] == "id"
-    assert found["db"]["_id"].startswith("id.")
-    assert "event_id" in found["db"]["warnings"][0]
+    assert events_by_component["web"]["_id"] == "id"
+    assert events_by_component["db"]["_id"].startswith("id.")
+    assert "event_id" in events_by_component["db"]["warnings"][0]
 
 
 class TestIdReusedInALaterHour:

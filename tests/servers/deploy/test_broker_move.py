@@ -64,9 +64,9 @@ def numbered(count):
 
 
 def bodies(settings, queue):
-    found = []
-    verbatim.take(settings, queue, found.extend)
-    return [int(each.body) for each in found]
+    messages = []
+    verbatim.take(settings, queue, messages.extend)
+    return [int(message.body) for message in messages]
 
 
 def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the_new_broker(tmp_path):

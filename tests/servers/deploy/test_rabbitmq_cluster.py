@@ -455,8 +455,8 @@ def test_the_cluster_recovers_its_messages_after_all_brokers_are_killed(brokers)
 def seen(brokers: Brokers, broker: Broker) -> dict[str, Any]:
     """Return the report that the role gathers from a broker that may be unable to boot."""
     data = str(broker.folder / "data")
-    found: dict[str, Any] = brokers.have(broker, state="seen", data=data, timeout=0)["seen"]
-    return found
+    report: dict[str, Any] = brokers.have(broker, state="seen", data=data, timeout=0)["seen"]
+    return report
 
 
 @pytest.mark.usefixtures("rabbitmq_3")

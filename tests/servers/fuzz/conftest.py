@@ -56,8 +56,8 @@ class Site:
         assert not ended, f"{ended} ended: {self.log(ended[0])}"
         master = self.web.process.pid
         workers = sorted(map(int, Path(f"/proc/{master}/task/{master}/children").read_text().split()))
-        found = {name: process.pid for name, process in self.engines.items()} | {"gunicorn": master}
-        return found | {f"gunicorn-{number}": pid for number, pid in enumerate(workers, 1)}
+        pids_by_name = {name: process.pid for name, process in self.engines.items()} | {"gunicorn": master}
+        return pids_by_name | {f"gunicorn-{number}": pid for number, pid in enumerate(workers, 1)}
 
     def servers(self) -> dict[str, int]:
         """Return the processes of the servers, by name."""
@@ -77,23 +77,23 @@ class Site:
         return len(self._from_outside())
 
     def _from_outside(self) -> list[str]:
-        found = logged(self.db)
-        return [each["_id"] for each in found if each["connector"] != "Engine" and each["event_type"] != "resolve"]
+        events = logged(self.db)
+        return [event["_id"] for event in events if event["connector"] != "Engine" and event["event_type"] != "resolve"]
 
     def others(self, known: set[str]) -> set[str]:
         """Return the ids of stored events that are neither in ``known`` nor derived from a repeated known id."""
         stored = set(self._from_outside())
-        begins = {each[:55] for each in known}
-        return {each for each in stored - known if each.rpartition(".")[0] not in begins}
+        begins = {event_id[:55] for event_id in known}
+        return {event_id for event_id in stored - known if event_id.rpartition(".")[0] not in begins}
 
     def count_dead_letters(self) -> int:
         """Return the number of dead letters, excluding expired messages."""
-        found = self.db["dead_letters"].find({"reason": {"$not": {"$regex": "too old"}}}, {"count": 1})
-        return sum(each["count"] for each in found)
+        dead_letters = self.db["dead_letters"].find({"reason": {"$not": {"$regex": "too old"}}}, {"count": 1})
+        return sum(dead_letter["count"] for dead_letter in dead_letters)
 
     def have(self, ids: list[str]) -> set[str]:
         """Return those of ``ids`` under which an event is stored."""
-        return {each["_id"] for each in logged(self.db)} & set(ids)
+        return {event["_id"] for event in logged(self.db)} & set(ids)
 
 
 def largest(pids: list[int]) -> int:
@@ -159,13 +159,13 @@ def watch(site):
 def _works(site: Site) -> bool:
     assert all(process.poll() is None for process in site.engines.values())
     running = [instance for instance in leases.all_instances(site.db) if instance.get("state") == "running"]
-    return {each["process"] for each in running} == set(_ENGINES)
+    return {instance["process"] for instance in running} == set(_ENGINES)
 
 
 def _is_healthy(site: Site) -> bool:
-    [found] = site.web.get("/api/v1/status").json["data"]
-    alive = {engine["process"] for engine in found["engines"] if engine["alive"]}
-    return alive == set(_ENGINES) and len(found["partitions"]) == 4
+    [status] = site.web.get("/api/v1/status").json["data"]
+    alive = {engine["process"] for engine in status["engines"] if engine["alive"]}
+    return alive == set(_ENGINES) and len(status["partitions"]) == 4
 
 
 def _end(site: Site):

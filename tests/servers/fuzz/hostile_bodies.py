@@ -40,11 +40,13 @@ class Body:
         """The number of separately processed events. Anything but a list of objects counts as one."""
         text = self.data.removeprefix(b"\xef\xbb\xbf").decode("utf-8", "surrogateescape")
         try:
-            found = json.loads(text, parse_int=str, parse_float=str, parse_constant=str)
+            parsed_body = json.loads(text, parse_int=str, parse_float=str, parse_constant=str)
         except (ValueError, RecursionError):
             return 1
-        is_list = isinstance(found, list) and found and all(isinstance(each, dict) for each in found)
-        return len(found) if is_list else 1
+        is_list = (
+            isinstance(parsed_body, list) and parsed_body and all(isinstance(element, dict) for element in parsed_body)
+        )
+        return len(parsed_body) if is_list else 1
 
 
 class Bodies:
@@ -144,7 +146,7 @@ class Bodies:
             return Body("large", json.dumps(one | {field: "large \u20ac" * (size // 12)}).encode())
         if chosen == 1:
             listed = [self.good_event(number, index) | {"long_output": "x" * 60_000} for index in range(size // 60_600)]
-            good = tuple(str(each["event_id"]) for each in listed)
+            good = tuple(str(listed_event["event_id"]) for listed_event in listed)
             return Body("large list", json.dumps(listed).encode(), good)
         return Body("large noise", b"[" + b"[]," * (size // 3) + b"]")
 

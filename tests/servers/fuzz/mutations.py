@@ -78,12 +78,12 @@ _ENCODINGS = (
 
 def mutated(rng: Random, event: dict[str, Any]) -> Any:
     """Return ``event`` with one to three mutations."""
-    found: Any = deepcopy(event)
+    mutant: Any = deepcopy(event)
     for _ in range(rng.choice((1, 1, 1, 2, 3))):
-        if not isinstance(found, dict) or not found:
+        if not isinstance(mutant, dict) or not mutant:
             break
-        found = rng.choice(_CHANGES)(rng, found)
-    return found
+        mutant = rng.choice(_CHANGES)(rng, mutant)
+    return mutant
 
 
 def _drop(rng: Random, event: dict[str, Any]) -> Any:
@@ -165,23 +165,23 @@ def mistyped(rng: Random, event: dict[str, Any]) -> bytes:
 
 def torn(rng: Random, data: bytes) -> bytes:
     """Return ``data`` with bytes changed, removed, duplicated or inserted."""
-    found = bytearray(data)
+    mutant = bytearray(data)
     for _ in range(rng.choice((1, 1, 2, 5, 20))):
-        at = rng.randrange(len(found) + 1)
-        end = min(len(found), at + rng.choice((1, 1, 2, 8, 64)))
+        at = rng.randrange(len(mutant) + 1)
+        end = min(len(mutant), at + rng.choice((1, 1, 2, 8, 64)))
         chosen = rng.randrange(6)
         if chosen == 0:
-            found[at:end] = rng.randbytes(end - at)
+            mutant[at:end] = rng.randbytes(end - at)
         elif chosen == 1:
-            del found[at:end]
+            del mutant[at:end]
         elif chosen == 2:
-            found[at:at] = rng.randbytes(rng.choice((1, 2, 40)))
+            mutant[at:at] = rng.randbytes(rng.choice((1, 2, 40)))
         elif chosen == 3:
-            found[at:at] = found[at:end]
+            mutant[at:at] = mutant[at:end]
         elif chosen == 4:
-            found[at:end] = rng.choice(
+            mutant[at:end] = rng.choice(
                 (b"\0", b"\xff", b"\xc0\x80", b"\xed\xa0\x80", b'"', b"\\", b"{", b"]", b"\\u00")
             )
         else:
-            del found[rng.randrange(len(found) // 2, len(found) + 1) if rng.random() < 0.3 else len(found) :]
-    return bytes(found)
+            del mutant[rng.randrange(len(mutant) // 2, len(mutant) + 1) if rng.random() < 0.3 else len(mutant) :]
+    return bytes(mutant)

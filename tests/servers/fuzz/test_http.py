@@ -52,7 +52,7 @@ def ids_in(answer: RawResponse) -> list[str]:
     """Return the ids of the accepted events in a response."""
     if answer.status not in (202, 207):
         return []
-    return [each["event_id"] for each in answer.json["data"] if each.get("status", "accepted") == "accepted"]
+    return [receipt["event_id"] for receipt in answer.json["data"] if receipt.get("status", "accepted") == "accepted"]
 
 
 def fault(request: Request, answer: RawResponse, accepted: list[str]) -> str:

@@ -54,8 +54,8 @@ def test_every_response_conforms_to_the_openapi_specification(site, tmp_path, pr
     for line in run.stdout.splitlines():
         if _PROGRESS_LINE.search(line):
             progress(f"specification: {line.strip()}")
-    found = run.stdout.partition("= FAILURES =")[2] or run.stdout
-    assert run.returncode == 0, found[:20_000] + run.stderr[-2000:]
+    failures = run.stdout.partition("= FAILURES =")[2] or run.stdout
+    assert run.returncode == 0, failures[:20_000] + run.stderr[-2000:]
     [tried] = re.findall(r"(\d+) generated", run.stdout)
     assert int(tried) > sum(map(len, document["paths"].values()))
     assert site.pids() == before

@@ -50,8 +50,8 @@ class Watch:
         """Return by what factor the memory of a process grew between the two halves that follow the warm-up."""
         begin = max(self.total * WARM_UP, min(WARM, self.total * 2 / 3))
         middle = (begin + self.total) / 2
-        first = [found[name] for done, found in self.samples if begin < done <= middle]
-        second = [found[name] for done, found in self.samples if done > middle]
+        first = [sample[name] for done, sample in self.samples if begin < done <= middle]
+        second = [sample[name] for done, sample in self.samples if done > middle]
         return fmean(second) / fmean(first)
 
     def table(self) -> list[str]:
@@ -60,6 +60,6 @@ class Watch:
         start, end = self.samples[0][1], self.samples[-1][1]
         lines = [f"{'resident, MiB':16}{'start':>8}{'half':>8}{'end':>8}{'growth':>8}"]
         for name in self.pids:
-            sizes = "".join(f"{found[name] / MIB:8.1f}" for found in (start, half, end))
+            sizes = "".join(f"{sample[name] / MIB:8.1f}" for sample in (start, half, end))
             lines.append(f"{name:16}{sizes}{self.growth(name):8.3f}")
         return lines

@@ -50,10 +50,10 @@ class _Reader:
 
     def read_response(self, is_head: bool) -> RawResponse:
         """Return the final response, skipping 1xx responses."""
-        found = self._one(is_head)
-        while 100 <= found.status < 200:
-            found = self._one(is_head)
-        return found
+        response = self._one(is_head)
+        while 100 <= response.status < 200:
+            response = self._one(is_head)
+        return response
 
     def _one(self, is_head: bool) -> RawResponse:
         while b"\r\n\r\n" not in self._data:

@@ -31,7 +31,7 @@ def forwarding(site, tmp_path, monkeypatch):  # noqa: F811
                 self.server.intercept(body) or site.web.client.post(self.path, data=body, headers=headers).status_code
             )
             if status == 202 and "/gateway/" in self.path:
-                self.server.accepted += [each["message"] for each in json.loads(body)]
+                self.server.accepted += [record["message"] for record in json.loads(body)]
             if status != HANG_UP:
                 self.send_response(status)
                 self.end_headers()

@@ -107,7 +107,7 @@ def deliver(mailbox, subject, headers="", arrived=None):
 
 
 def mails(gateway):
-    return [each for each in gateway.spooled() if each["kind"] == "mail"]
+    return [record for record in gateway.spooled() if record["kind"] == "mail"]
 
 
 def expect_subjects(gateway, *subjects):

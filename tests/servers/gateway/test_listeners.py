@@ -41,11 +41,11 @@ def arrival(gateway, **wanted):
     """Wait for the message with these fields."""
 
     def matching():
-        return [each for each in gateway.spooled() if wanted.items() <= each.items()]
+        return [record for record in gateway.spooled() if wanted.items() <= record.items()]
 
     eventually(matching, 20)
-    [found] = matching()
-    return found
+    [arrived_record] = matching()
+    return arrived_record
 
 
 def v3(auth="SHA", privacy="AES", password=PASSWORD, privacy_password=OTHER_PASSWORD):
@@ -58,7 +58,7 @@ def test_link_down_is_decoded_alike_from_v1_traps_v2c_traps_and_informs(gateway)
     gateway.snmp("snmptrap", V2C, "2", LINK_DOWN, *interface(7))
     assert gateway.snmp("snmpinform", V2C, "3", LINK_DOWN, *interface(7)) == 0
     # The response came after the inform was on disk.
-    assert 3 in [each["uptime"] for each in gateway.spooled()]
+    assert 3 in [record["uptime"] for record in gateway.spooled()]
 
     varbinds = [{"oid": "1.3.6.1.2.1.2.2.1.1.7", "value": 7}, {"oid": "1.3.6.1.2.1.2.2.1.2.7", "value": "eth7"}]
     hosts = [arrival(gateway, uptime=uptime, oid=LINK_DOWN, varbinds=varbinds)["host"] for uptime in (1, 2, 3)]
@@ -83,7 +83,9 @@ def test_snmp_padded_strings_and_opaque_numbers_are_decoded(gateway):
         ("I", "-7"): -7,
         ("U", "5000000000"): 5_000_000_000,
     }
-    gateway.snmp("snmptrap", V2C, "", "1.3.6.1.3.0.9", *(word for each in given for word in ("1.3.6.1.3.1", *each)))
+    gateway.snmp(
+        "snmptrap", V2C, "", "1.3.6.1.3.0.9", *(word for typed_value in given for word in ("1.3.6.1.3.1", *typed_value))
+    )
     assert [varbind["value"] for varbind in arrival(gateway, oid="1.3.6.1.3.0.9")["varbinds"]] == [*given.values()]
 
 
@@ -121,7 +123,7 @@ def test_a_rejected_trap_is_counted_by_its_reason_and_sender(gateway, options, r
     eventually(lambda: gateway.dropped().get(f"snmp {reason}") == 1, 20)
     sender = "127.0.0.2" if reason == "foreign_network" else HOST
     assert read_totals(gateway.folder).dropped[f"snmp {reason}"].senders == {sender: 1}
-    assert 666 not in [each.get("uptime") for each in gateway.spooled()]
+    assert 666 not in [record.get("uptime") for record in gateway.spooled()]
 
 
 @pytest.mark.parametrize("form", ["--rfc3164", "--rfc5424"])
@@ -129,8 +131,8 @@ def test_a_rejected_trap_is_counted_by_its_reason_and_sender(gateway, options, r
 def test_syslog_is_received_in_rfc3164_and_rfc5424_format_over_udp_and_tcp(gateway, form, transport):
     text = f"disk is full {form} {len(transport)} {transport[0]}"
     gateway.logger(form, *transport, "-p", "local3.err", "-t", "backup", "--id=42", "--", text)
-    found = arrival(gateway, message=text, app="backup", pid="42", facility="local3", severity="error")
-    assert socket.gethostname().startswith(found["host"])
+    record = arrival(gateway, message=text, app="backup", pid="42", facility="local3", severity="error")
+    assert socket.gethostname().startswith(record["host"])
 
 
 @pytest.mark.parametrize("kind", [socket.SOCK_DGRAM, socket.SOCK_STREAM], ids=["udp", "tcp"])
@@ -158,7 +160,7 @@ def test_a_mail_is_on_disk_when_it_is_confirmed_and_has_the_same_id_when_it_is_s
     headers = ("--h-Subject", "On battery", "--h-Message-Id", "<1@ups>", "--h-Date", "Sat, 26 Dec 2026 10:00:00 +0000")
     for _ in range(2):
         swaks(gateway, *headers, "--body", "x" * 5000)
-    first, second = (each for each in gateway.spooled() if each.get("subject") == "On battery")
+    first, second = (record for record in gateway.spooled() if record.get("subject") == "On battery")
     assert (first["from"], first["to"], first["body"]) == ("ups@example.org", [ADDRESS], "x" * 5000)
     assert first["id"] == second["id"]
 
@@ -176,7 +178,7 @@ def test_unknown_recipients_bounces_and_foreign_networks_store_nothing(gateway):
     assert "220" not in swaks(gateway, "--local-interface", "127.0.0.2", "--h-Subject", "unwanted").split()
     reasons = {"mail unknown_recipient": 1, "mail bounce": 1, "mail foreign_network": 1}
     eventually(lambda: reasons.items() <= gateway.dropped().items(), 20)
-    assert "unwanted" not in [each.get("subject") for each in gateway.spooled()]
+    assert "unwanted" not in [record.get("subject") for record in gateway.spooled()]
 
 
 @pytest.mark.parametrize("greeting", ["ehlo", "helo"])

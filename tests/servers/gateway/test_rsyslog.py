@@ -25,7 +25,7 @@ def test_every_line_arrives_in_each_format_and_framing(tmp_path):
         lines = ['global(localHostname="web1")', 'module(load="imuxsock" SysSock.Use="off")']
         lines += [f'input(type="imuxsock" Socket="{log}")']
         target = f'type="omfwd" target="{HOST}" port="{gateway.syslog_port}"'
-        lines += [f"local3.* action({target} {each})" for each in FORWARDING]
+        lines += [f"local3.* action({target} {options})" for options in FORWARDING]
         (tmp_path / "rsyslog.conf").write_text("\n".join(lines) + "\n")
         texts = [f"disk {number} is full: é" for number in range(LINES)]
         with running(installed("rsyslogd", "-n", "-iNONE", "-f", tmp_path / "rsyslog.conf"), tmp_path / "rsyslog.log"):
@@ -33,7 +33,7 @@ def test_every_line_arrives_in_each_format_and_framing(tmp_path):
             command = ["logger", "-u", log, "-t", "backup", "-p", "local3.err"]
             subprocess.run(command, input="\n".join(texts).encode(), check=True)
             eventually(lambda: len(gateway.spooled()) >= LINES * len(FORWARDING), 20)
-    assert sorted(each["message"] for each in gateway.spooled()) == sorted(texts * len(FORWARDING))
+    assert sorted(record["message"] for record in gateway.spooled()) == sorted(texts * len(FORWARDING))
     assert {(x["host"], x["app"], x["facility"], x["level"]) for x in gateway.spooled()} == {
         ("web1", "backup", "local3", 3)
     }

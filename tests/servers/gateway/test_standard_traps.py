@@ -13,7 +13,7 @@ def test_v1_form_of_a_trap_is_recognised(site):  # noqa: F811
     send(site, "1.3.6.1.2.1.15.7.0.2", {"1.3.6.1.2.1.15.3.1.2.203.0.113.5": 1})
     send(site, f"{VENDOR}.4.0.1", {})
     assert site.states() == {"10.0.4.1/BGP peer 203.0.113.5": 2}
-    assert [each["message"] for each in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]
+    assert [pattern["message"] for pattern in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]
 
 
 @pytest.mark.parametrize("reason", [{f"{IF}.7.4": 2}, {"1.3.6.1.4.1.9.2.2.1.1.20.4": "administratively down"}])

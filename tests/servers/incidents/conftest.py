@@ -50,7 +50,7 @@ class IncidentSite(PagingSite):
         return f"/incidents/{self.data('POST', '/incidents', body, role)[0]['_id']}"
 
     def labels(self, path, role="operator"):
-        return [each["label"] for each in self.data("GET", f"{path}/timeline", role=role)]
+        return [entry["label"] for entry in self.data("GET", f"{path}/timeline", role=role)]
 
     def hosts(self, path, role="operator"):
         """Return the hosts whose alarms an incident has."""

@@ -81,7 +81,7 @@ def test_a_role_pages_whoever_is_on_call_although_the_alarm_is_muted(site):
 def test_without_an_alarm_a_role_is_paged_by_one_that_ends_with_the_incident(site):
     path = site.declare(title="Wrong prices")
     site.data("POST", f"{path}/roles", TO_BOB)
-    [(recipient, alarm)] = [each.removesuffix(" opened").split(" ", 1) for each in site.run(10, step=5)]
+    [(recipient, alarm)] = [line.removesuffix(" opened").split(" ", 1) for line in site.run(10, step=5)]
     assert (recipient, site.alarm(alarm)["output"]) == (
         "bob@example.org",
         "Bob Stone is now the communicator of a major incident (severity 2): Wrong prices",
@@ -109,7 +109,7 @@ def test_no_note_host_or_author_reaches_the_page_or_the_feed(site):
     for url in ("/status-page/acme", "/status-page/acme/feed"):
         text = site.web.client.get(url).text
         assert UPDATE["message"] in text
-        assert [each for each in ("the plug", "sw1", "web1", "some-operator", "Bob Stone") if each in text] == []
+        assert [phrase for phrase in ("the plug", "sw1", "web1", "some-operator", "Bob Stone") if phrase in text] == []
 
 
 def test_updates_continue_one_public_incident_by_either_route(site):
@@ -137,7 +137,7 @@ def test_a_user_with_a_scope_sees_only_their_alarms_also_in_the_review(site):
     urls = ("/incidents", path, f"{path}/timeline", f"{path}/review")
     for role, expected in (("operator", foreign), ("web", [])):
         text = str([site.data("GET", url, role=role) for url in urls])
-        assert [each for each in foreign if each in text] == expected
+        assert [phrase for phrase in foreign if phrase in text] == expected
 
 
 def test_an_incident_is_visible_to_a_scope_that_has_one_of_its_alarms(site):
@@ -181,10 +181,10 @@ def test_the_review_is_complete_after_its_events_have_expired(site):
         "| Resolved: sw1 |",
         "| db1 | 2037-10-23 22:00:04 | 2037-10-23 22:03:04 | unreachable |",
     ]
-    assert [each for each in expected if review.count(each) != 1] == [], review
+    assert [phrase for phrase in expected if review.count(phrase) != 1] == [], review
     assert collection.find_due_ids(site.db, site.now + DAY) == []
 
-    expiring = [each.COLLECTION for each in (alarms, event_log, notifications, recent_changes, runs, sums)]
+    expiring = [module.COLLECTION for module in (alarms, event_log, notifications, recent_changes, runs, sums)]
     for name in (*expiring, history.INTERVALS, status_pages.UPDATES):
         site.db[name].delete_many({})
     site.now += 800 * DAY

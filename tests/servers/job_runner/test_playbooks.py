@@ -20,7 +20,7 @@ def test_alarm_text_arrives_unchanged_on_one_host_and_secrets_are_masked(site):
     assert step.state == "succeeded", step
     assert "web got <{{ 6*7 }} $(id) é> with ********" in step.output
     assert step.output.count(" got <") == 1
-    comments = [(each["author"], each["message"]) for each in site.alarm()["steps"] if each["type"] == "comment"]
+    comments = [(step["author"], step["message"]) for step in site.alarm()["steps"] if step["type"] == "comment"]
     assert [(author, text.split("fix ")[1]) for author, text in comments] == [
         ("ann", "was started."),
         ("ann", "succeeded."),
@@ -57,7 +57,7 @@ def test_ending_a_playbook_kills_its_child_processes(site, monkeypatch, end, sta
     run_id = site.request_job()
     site.wait(0)
     eventually(lambda: len(file.read_text().split()) == 2 and "TASK [Hang]" in site.last_run().step.output, 180)
-    pids = [int(each) for each in file.read_text().split()]
+    pids = [int(pid) for pid in file.read_text().split()]
     assert all(map(is_alive, pids))
 
     if end == "cancel":

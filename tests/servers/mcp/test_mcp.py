@@ -145,7 +145,7 @@ def test_the_older_typescript_client_lists_and_calls_every_tool(site, tmp_path):
     urls = [f"http://127.0.0.1:{port}/mcp" for port in site.ports]
     given = json.dumps({"urls": urls, "key": key_of("operator"), "calls": site.calls()})
     results = json.loads(subprocess.check_output(["node", script, given]))
-    assert {name: each["isError"] for name, each in results.items()} == dict.fromkeys(site.calls(), False)
+    assert {name: tool_result["isError"] for name, tool_result in results.items()} == dict.fromkeys(site.calls(), False)
     assert names_in(results["problems"]["structuredContent"]["rows"]) == ["web-sw"]
 
 
@@ -260,11 +260,11 @@ def test_with_10000_alarms_results_stay_within_32_kib_and_pages_skip_nothing(sit
 
     for name in site.calls().keys() - WRITE_TOOLS:
         assistant.ask(name, **site.calls()[name] or {"limit": 100})
-    found, page = [], {"has_more": True, "next_cursor": 0}
+    alarm_ids, page = [], {"has_more": True, "next_cursor": 0}
     while page["has_more"]:
         page = assistant.ask("search_alarms", query="to:1050", limit=100, cursor=page["next_cursor"])
-        found += [row["alarm_id"] for row in page["rows"]]
-    assert found == [f"a{n}" for n in reversed(range(50))]
+        alarm_ids += [row["alarm_id"] for row in page["rows"]]
+    assert alarm_ids == [f"a{n}" for n in reversed(range(50))]
     assert assistant.largest_response <= 32 << 10
 
 
@@ -272,12 +272,12 @@ def texts_in(value, field=""):
     if isinstance(value, str):
         yield field, value
     elif isinstance(value, dict):
-        for name, each in value.items():
+        for name, child in value.items():
             yield "key", name
-            yield from texts_in(each, name)
+            yield from texts_in(child, name)
     elif isinstance(value, list):
-        for each in value:
-            yield from texts_in(each, field)
+        for child in value:
+            yield from texts_in(child, field)
 
 
 def test_text_that_gives_orders_appears_only_in_untrusted_fields(site):
@@ -322,10 +322,12 @@ def test_each_protocol_fault_gets_its_code(site):
         (post_raw("{"), 400, -32700),
         (post_raw("[]"), 400, -32600),
     ]
-    assert [(each.status_code, each.json["error"]["code"]) for each, *_ in faults] == [fault[1:] for fault in faults]
+    assert [(response.status_code, response.json["error"]["code"]) for response, *_ in faults] == [
+        fault[1:] for fault in faults
+    ]
     versions = {"supported": [VERSION, "2025-11-25", "2025-06-18", "2025-03-26"], "requested": "2099-01-01"}
     assert site.post(version="2099-01-01").json["error"]["data"] == versions
-    assert [site.web.client.open("/mcp", method=each).status_code for each in ("GET", "DELETE")] == [405, 405]
+    assert [site.web.client.open("/mcp", method=method).status_code for method in ("GET", "DELETE")] == [405, 405]
     assert site.post(headers={"Origin": "https://elsewhere.test"}).status_code == 403
 
 

@@ -42,14 +42,14 @@ def test_each_message_type_arrives_as_a_single_notification(gotify):
     for sent, wanted in (*SORTS.values(), (LONG["letters"], [])):
         gotify.seen = []
         assert send("apprise", sent, gotify.settings("?overflow=split")) == "sent by Gotify"
-        assert (len(gotify.seen), [each for each in wanted if each not in gotify.shown]) == (2, [])
+        assert (len(gotify.seen), [phrase for phrase in wanted if phrase not in gotify.shown]) == (2, [])
         assert sent.link in gotify.shown
 
 
 def test_alarm_text_cannot_trigger_chat_mentions(gotify):
     send("apprise", MARKED, gotify.settings())
     assert "@channel <!here>" in gotify.shown
-    assert [each for each in ("@channel", "<!here>", "<@U1>") if each in "".join(gotify.seen)] == []
+    assert [mention for mention in ("@channel", "<!here>", "<@U1>") if mention in "".join(gotify.seen)] == []
 
 
 @pytest.mark.parametrize(("status", "again"), [(429, True), (503, True), (401, False)])

@@ -53,7 +53,7 @@ def test_each_message_type_is_displayed_with_its_link(kind, service):
         if kind not in PAGERS or sort not in ("digest", "end"):
             service.seen, service.links = [], []
             assert KEY not in send(kind, sent, service.settings())
-            assert [each for each in wanted if each not in service.shown] == [], sort
+            assert [phrase for phrase in wanted if phrase not in service.shown] == [], sort
             assert [link.replace("%28", "(").replace("%29", ")") for link in service.links] == [LINK][: len(sent.link)]
 
 
@@ -229,8 +229,8 @@ def test_a_recovery_opens_no_pager_alert(kind, service):
 )
 def test_urgency_follows_the_worst_state_of_a_group_and_a_test_alert_is_closed(kind, service, wanted):
     sent = [*(message(state=state) for state in (1, 2, 3)), message(state=3, followers=GROUP), TEST]
-    for place, each in enumerate(sent):
-        send(kind, replace(each, alert={**each.alert, "alarm_id": f"a{place}"}), service.settings())
+    for place, notification in enumerate(sent):
+        send(kind, replace(notification, alert={**notification.alert, "alarm_id": f"a{place}"}), service.settings())
     assert [alert[2] for alert in service.alerts] == wanted
     assert [alert[1] for alert in service.alerts] == ["open"] * 4 + ["closed"]
 

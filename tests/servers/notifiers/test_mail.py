@@ -44,9 +44,9 @@ class Box:
         if "DATA" in self.said:
             return self.said["DATA"]
         assert isinstance(envelope.content, bytes)
-        found = email.message_from_bytes(envelope.content, policy=default)
-        assert isinstance(found, EmailMessage)
-        self.mails.append(found)
+        mail = email.message_from_bytes(envelope.content, policy=default)
+        assert isinstance(mail, EmailMessage)
+        self.mails.append(mail)
         return "250 queued as 42"
 
 
@@ -69,8 +69,8 @@ def start(box):
         return int(running[-1].port)
 
     yield started
-    for each in running:
-        each.stop()
+    for controller in running:
+        controller.stop()
 
 
 @pytest.fixture
@@ -214,6 +214,6 @@ def test_a_refused_connection_is_a_retryable_error():
 
 def test_mail_is_encoded_as_7_bit_ascii(start, box):
     send(start())
-    for each in box.mails[0].iter_parts():
-        assert each["Content-Transfer-Encoding"] in ("quoted-printable", "base64")
+    for mail_part in box.mails[0].iter_parts():
+        assert mail_part["Content-Transfer-Encoding"] in ("quoted-printable", "base64")
     assert box.mails[0].as_bytes().isascii()

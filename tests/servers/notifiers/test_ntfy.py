@@ -76,7 +76,7 @@ def test_a_subscriber_gets_each_sort_of_message(ntfy, sort):
     sent, wanted = SORTS[sort]
     receipt = send("ntfy", sent, ntfy.settings(sort))
     got = ntfy.latest(sort)
-    assert [each for each in wanted if each not in f"{got['title']} {got['message']}"] == []
+    assert [phrase for phrase in wanted if phrase not in f"{got['title']} {got['message']}"] == []
     assert (receipt, got.get("click", "")) == (f"published as message {got['id']}", sent.link)
 
 
@@ -109,7 +109,9 @@ def test_password_login_works_and_bad_credentials_fail(ntfy):
     nobody = ntfy.settings("locked") | {"token": ""}
     send("ntfy", PROBLEM, nobody | {"user": "canopsis", "password": PASSWORD})
     assert ntfy.latest("locked")["click"] == LINK
-    errors = [failure("ntfy", PROBLEM, each) for each in (nobody, nobody | {"user": "canopsis", "password": "wrong"})]
+    errors = [
+        failure("ntfy", PROBLEM, settings) for settings in (nobody, nobody | {"user": "canopsis", "password": "wrong"})
+    ]
     assert [(str(error)[:3], error.again) for error in errors] == [("403", False), ("401", False)]
 
 

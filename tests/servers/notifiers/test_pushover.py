@@ -55,8 +55,8 @@ def pushover():
 
 
 def push(pushover: Pushover, *messages, **settings: Any) -> dict[str, str]:
-    for each in messages:
-        send("pushover", each, pushover.settings() | settings)
+    for notification in messages:
+        send("pushover", notification, pushover.settings() | settings)
     return pushover.pushed[-1]
 
 

@@ -85,9 +85,9 @@ def test_special_characters_reach_the_sms_gateway_unchanged(kind):
 
 
 def test_each_sort_of_message_is_one_short_line(gateway):
-    for each in (STORM, END, TEST, replace(PROBLEM, body="Call\nme"), DIGEST, LONG["emoji"]):
-        send("sms", each, gateway.settings() | {"length": 60})
-    assert [each.removeprefix(f"{ONE} ") for each in gateway.seen] == [
+    for notification in (STORM, END, TEST, replace(PROBLEM, body="Call\nme"), DIGEST, LONG["emoji"]):
+        send("sms", notification, gateway.settings() | {"length": 60})
+    assert [sent_text.removeprefix(f"{ONE} ") for sent_text in gateway.seen] == [
         "CRITICAL sw1 is down: 480 related alarms on 60 hosts - no...",
         "Resolved: sw1 - no answer to ping",
         "Test: This is a test",
@@ -107,7 +107,7 @@ def test_the_acknowledge_link_is_sent_if_it_leaves_room_for_the_subject(gateway)
     for length in (160, 60):
         send("sms", PAGE, gateway.settings() | {"length": length})
     send("sms", replace(PAGE, subject="x" * 200), gateway.settings())
-    assert [each.removeprefix(f"{ONE} ") for each in gateway.seen] == [
+    assert [sent_text.removeprefix(f"{ONE} ") for sent_text in gateway.seen] == [
         f"CRITICAL sw1: no answer to ping {ACK_LINK}",
         "CRITICAL sw1: no answer to ping",
         f"{'x' * 118}... {ACK_LINK}",
@@ -123,7 +123,7 @@ def test_a_retry_goes_only_to_the_numbers_not_yet_reached(gateway, said, reached
     error = failure("sms", PROBLEM, settings)
     assert (error.again, error.reached, error.after) == (True, reached, after)
     send("sms", replace(PROBLEM, reached=frozenset(error.reached)), settings)
-    assert sorted(each.split()[0] for each in gateway.seen) == NUMBERS
+    assert sorted(sent_text.split()[0] for sent_text in gateway.seen) == NUMBERS
 
 
 def test_a_slow_gateway_defers_the_remaining_numbers_to_the_next_attempt(gateway, monkeypatch):

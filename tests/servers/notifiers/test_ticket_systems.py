@@ -121,7 +121,7 @@ def test_a_manually_closed_ticket_is_not_modified(system):
     system.tickets[0].end = "Done"
     for sent in (ACK, END):
         assert send(system, sent, ticket).receipt == f"{ticket.number} is closed already: nothing was added"
-    assert [len(each.texts) for each in system.tickets] == [1]
+    assert [len(ticket.texts) for ticket in system.tickets] == [1]
 
 
 @only(*SEARCHED)

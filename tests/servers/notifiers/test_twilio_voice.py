@@ -65,7 +65,9 @@ class Twilio(Service):
         demand(len(form["Twiml"]) <= 4000, 400, "Twiml is too long")
         root = ElementTree.fromstring(form["Twiml"])  # noqa: S314 - our own output
         demand(root.tag == "Response", 400, "no Response")
-        demand(all(each.attrib.keys() <= ATTRIBUTES[each.tag] for each in root.iter()), 400, "unknown attribute")
+        demand(
+            all(element.attrib.keys() <= ATTRIBUTES[element.tag] for element in root.iter()), 400, "unknown attribute"
+        )
         self.calls.append(form)
         return ScriptedResponse(201, {"sid": CALL, "status": "queued", "answered_by": None})
 
@@ -90,13 +92,13 @@ def test_a_call_speaks_the_subject_and_posts_the_pressed_key_to_the_acknowledge_
 )
 def test_a_call_without_a_link_asks_for_no_key(twilio, page):
     send(KIND, page, twilio.settings())
-    assert [each.tag for each in twilio.twiml] == ["Say"]
+    assert [element.tag for element in twilio.twiml] == ["Say"]
 
 
 @pytest.mark.parametrize("name", ["markup", *LONG])
 def test_any_subject_makes_valid_twiml(twilio, name):
     send(KIND, replace(LONG.get(name, MARKED), ack_link=ACK_LINK), twilio.settings())
-    assert [each.tag for each in twilio.twiml.iter()] == ["Response", "Gather", "Say", "Say"]
+    assert [element.tag for element in twilio.twiml.iter()] == ["Response", "Gather", "Say", "Say"]
 
 
 @pytest.mark.parametrize("update", [END, message("ack"), message("statedec", state=1), message("comment")])

@@ -41,8 +41,8 @@ class Site:
 
     def alarms(self, *argv: str) -> list[dict[str, Any]]:
         """Return alarms as the command gives them."""
-        found: list[dict[str, Any]] = self.json("main", "alarms", *argv)
-        return found
+        rows: list[dict[str, Any]] = self.json("main", "alarms", *argv)
+        return rows
 
     def alarms_of(self, component: str, *argv: str) -> list[dict[str, Any]]:
         """Return the alarms of one component."""

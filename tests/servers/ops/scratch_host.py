@@ -83,10 +83,10 @@ class Host:
     def pids(self) -> dict[str, list[int]]:
         """Return the processes of the host by program, whoever is their parent."""
         self.settle()
-        found: dict[str, list[int]] = {}
+        pids_by_name: dict[str, list[int]] = {}
         for process in orphans.find(self.prefix).values():
-            found.setdefault(process.environment[orphans.PROCESS_NAME], []).append(process.pid)
-        return found
+            pids_by_name.setdefault(process.environment[orphans.PROCESS_NAME], []).append(process.pid)
+        return pids_by_name
 
     def settle(self):
         """Wait until each RUNNING program has called exec. supervisord reports that state from the fork on."""

@@ -51,9 +51,9 @@ def data(host, mongodb, monkeypatch):
 @pytest.fixture
 def run(capsys):
     def running(*argv, code=0):
-        found = main([str(each) for each in argv])
+        exit_code = main([str(argument) for argument in argv])
         said = "".join(capsys.readouterr())
-        assert found == code, said
+        assert exit_code == code, said
         return said
 
     return running
@@ -65,8 +65,10 @@ def backup(run, *options):
 
 def content(db):
     raw = db.with_options(codec_options=RAW)
-    found = {name: sorted(bytes(document.raw) for document in raw[name].find()) for name in db.list_collection_names()}
-    return {name: documents for name, documents in found.items() if documents and name not in OWN}
+    collections = {
+        name: sorted(bytes(document.raw) for document in raw[name].find()) for name in db.list_collection_names()
+    }
+    return {name: documents for name, documents in collections.items() if documents and name not in OWN}
 
 
 def archives(host):

@@ -182,8 +182,8 @@ def have_user(site: Site, **wanted: str) -> dict[str, object]:
     environment = os.environ | {"PYTHONPATH": f"{ROOT}:{ROOT / 'plugins/modules'}"}
     done = subprocess.run(words, env=environment, cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)
     assert done.returncode == 0, done.stdout + done.stderr
-    found: dict[str, object] = json.loads(done.stdout)
-    return found
+    module_result: dict[str, object] = json.loads(done.stdout)
+    return module_result
 
 
 def test_commands_work_with_an_api_key_that_has_only_the_operator_role(full_site):

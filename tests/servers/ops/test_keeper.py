@@ -62,8 +62,8 @@ def test_supervisord_is_restarted_each_time_it_is_killed(kept):
 def test_a_missing_keeper_is_reported_and_restarted_by_the_next_command(kept):
     assert list(status._keeper_problems(kept.prefix)) == []
     assert processes.end(kept.keepers(), signal.SIGKILL, 10) == []
-    (found,) = status._keeper_problems(kept.prefix)
-    assert "the keeper is not running" in found.text()
+    (problem,) = status._keeper_problems(kept.prefix)
+    assert "the keeper is not running" in problem.text()
     assert kept.command("hypcontrol", "start").returncode == 0
     assert list(status._keeper_problems(kept.prefix)) == []
 

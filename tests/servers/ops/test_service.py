@@ -350,8 +350,8 @@ def test_services_do_not_inherit_the_callers_environment(host, monkeypatch):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     (pid,), (keeper,) = host.pids()["collectd"], host.keepers()
-    for each in (pid, keeper):
-        heard = next(found.environment for found in processes.all_processes() if found.pid == each)
+    for process_id in (pid, keeper):
+        heard = next(process.environment for process in processes.all_processes() if process.pid == process_id)
         assert {name for name in heard if not name.startswith("SUPERVISOR_")} <= ours
         assert "/nowhere" not in heard["PATH"]
         assert heard["LANG"] == "C.UTF-8"

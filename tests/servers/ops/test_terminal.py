@@ -107,9 +107,9 @@ class Screen:
 
 @pytest.fixture
 def screen():
-    found = Screen(columns=90)
-    yield found
-    found.close()
+    terminal = Screen(columns=90)
+    yield terminal
+    terminal.close()
 
 
 class TestWatch:

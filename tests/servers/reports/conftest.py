@@ -50,8 +50,8 @@ class ReportingSite(PagingSite):
                 write.apply(self.db, effects.write)
                 write.apply(self.db, effects.afterwards)
                 continue
-            for each in writes[:applied]:
-                write.apply(self.db, each)
+            for batch in writes[:applied]:
+                write.apply(self.db, batch)
             self.restart_reports()
 
     def catch_up(self):
@@ -69,7 +69,7 @@ class ReportingSite(PagingSite):
         return response.json["data"][0]
 
     def people(self, query=""):
-        return {each["contact"]: each["current"] for each in self.get(f"/report/people?{query}").json["data"]}
+        return {row["contact"]: row["current"] for row in self.get(f"/report/people?{query}").json["data"]}
 
 
 @pytest.fixture

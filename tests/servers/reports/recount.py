@@ -11,7 +11,7 @@ ASKS_FOR_ATTENTION = {"opened", "stateinc", "escalation", "reminder", "flapping"
 
 def all_alarms(db):
     """Return every alarm, with all its steps."""
-    segments = {f"{x['_id']}.{n}": each for x in db.alarm_steps.find() for n, each in enumerate(x["segments"])}
+    segments = {f"{x['_id']}.{n}": segment for x in db.alarm_steps.find() for n, segment in enumerate(x["segments"])}
     alarms = list(db.alarms.find())
     for alarm in alarms:
         steps, older = [step for step in alarm["steps"] if step["type"] != "statecounter"], alarm.get("older")
@@ -26,7 +26,7 @@ def summary(durations):
     if not ordered:
         return {"count": 0, "median": None, "p90": None, "mean": None}
     median, p90 = (round(ordered[ceil(len(ordered) * share) - 1], 0) for share in (0.5, 0.9))
-    rounded = [round(each, -max(0, len(str(each)) - 3)) for each in (median, p90)]
+    rounded = [round(seconds, -max(0, len(str(seconds)) - 3)) for seconds in (median, p90)]
     return {"count": len(ordered), "median": rounded[0], "p90": rounded[1], "mean": round(sum(ordered) / len(ordered))}
 
 
@@ -56,24 +56,26 @@ class Recount:
 
     def __init__(self, db, start, stop, zone, belongs):
         everything = all_alarms(db)
-        in_period = [each for each in everything if start <= each["created"] < stop]
-        causes = {each["cause"]["alarm_id"] for each in everything if each["cause"] and belongs(each)}
+        in_period = [alarm for alarm in everything if start <= alarm["created"] < stop]
+        causes = {alarm["cause"]["alarm_id"] for alarm in everything if alarm["cause"] and belongs(alarm)}
         self.zone = zone
-        self.alarms = [each for each in in_period if belongs(each)]
+        self.alarms = [alarm for alarm in in_period if belongs(alarm)]
         self.incidents = [
-            each
-            for each in in_period
-            if not each["cause"]
-            and not all(step.get("muted") for step in each["steps"])
-            and (belongs(each) or each["_id"] in causes)
+            alarm
+            for alarm in in_period
+            if not alarm["cause"]
+            and not all(step.get("muted") for step in alarm["steps"])
+            and (belongs(alarm) or alarm["_id"] in causes)
         ]
         sent = [
             document | {"alert": json.loads(document["alert"])} for document in db.notifications.find({"state": "sent"})
         ]
         self.pages = [
-            each
-            for each in sorted(sent, key=lambda each: each["sent"])
-            if start <= each["sent"].timestamp() < stop and _asks_for_attention(each) and belongs(each["alert"])
+            notification
+            for notification in sorted(sent, key=lambda each: each["sent"])
+            if start <= notification["sent"].timestamp() < stop
+            and _asks_for_attention(notification)
+            and belongs(notification["alert"])
         ]
 
     def figures(self):
@@ -103,7 +105,7 @@ class Recount:
             if any(x["type"] == "stateinc" and x["value"] == 2 for x in incident["steps"])
         ]
         ranked = sorted(critical, key=lambda each: (each["created"] - (_ended(each) or now), each["_id"]))
-        return [(each["_id"], each["created"], _ended(each)) for each in ranked[:10]]
+        return [(alarm["_id"], alarm["created"], _ended(alarm)) for alarm in ranked[:10]]
 
     def noisiest(self):
         alarms = Counter(alarm["entity_id"] for alarm in self.alarms)
@@ -113,17 +115,22 @@ class Recount:
         return [(name, alarms[name], healed[name], pages[name]) for name in ranked[:10]]
 
     def people(self):
-        found, nights, last = defaultdict(Counter), defaultdict(set), {}
+        counts_by_person, nights, last = defaultdict(Counter), defaultdict(set), {}
         for page in self.pages:
             person, moment = page["alert"]["context"]["contact"], page["sent"].astimezone(self.zone)
-            found[person]["pages"] += 1
+            counts_by_person[person]["pages"] += 1
             if "@" in page["receiver"]:
                 continue
             is_new = person not in last or page["sent"] - last[person] > timedelta(seconds=60)
             last[person] = page["sent"]
             if is_new and (moment.hour >= 22 or moment.hour < 8):
-                found[person]["night"] += 1
+                counts_by_person[person]["night"] += 1
                 nights[person].add(moment.date() - timedelta(days=moment.hour < 8))
             elif is_new:
-                found[person]["business_hours" if moment.hour < 18 and moment.isoweekday() <= 5 else "off_hours"] += 1
-        return {person: +Counter(counts, nights_disturbed=len(nights[person])) for person, counts in found.items()}
+                counts_by_person[person][
+                    "business_hours" if moment.hour < 18 and moment.isoweekday() <= 5 else "off_hours"
+                ] += 1
+        return {
+            person: +Counter(counts, nights_disturbed=len(nights[person]))
+            for person, counts in counts_by_person.items()
+        }

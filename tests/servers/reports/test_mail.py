@@ -48,11 +48,11 @@ def test_the_weekly_report_is_mailed_once_on_monday_morning(scheduled):
 
 @pytest.fixture
 def inbox(site):
-    found = Inbox()
-    smtp = Controller(found, hostname=HOST, port=free_port())
+    mailbox = Inbox()
+    smtp = Controller(mailbox, hostname=HOST, port=free_port())
     smtp.start()
     site.save("mail-server", "default", host=HOST, port=smtp.port, security="none", sender="canopsis@example.org")
-    yield found
+    yield mailbox
     smtp.stop()
 
 

@@ -44,8 +44,8 @@ def stored_hosts(site):
 
 
 def figures(site):
-    found = [site.report(f"period=2037-10-23{subject}") for subject in ("", "&team=web")]
-    return [{name: each[name] for name in ("current", "longest_outages", "noisiest_checks")} for each in found]
+    reports = [site.report(f"period=2037-10-23{subject}") for subject in ("", "&team=web")]
+    return [{name: report[name] for name in ("current", "longest_outages", "noisiest_checks")} for report in reports]
 
 
 def run_rounds(site, dies_after=None):
@@ -100,8 +100,8 @@ def test_availability_does_not_take_a_deleted_outage_for_uptime(history):
     history.db[rules.PAST].insert_many([{"_id": "old", "ends": resolved - 1}, {"_id": "needed", "ends": resolved + 1}])
     migrations.ensure(history.db, TEN_DAYS)
     run_rounds(history)
-    [found] = history.get("/availability?entity_id=component:switch").json["data"]
-    assert (found["from"], found["exact"]) == (resolved, False)
+    [availability] = history.get("/availability?entity_id=component:switch").json["data"]
+    assert (availability["from"], availability["exact"]) == (resolved, False)
     assert history.db[rules.PAST].distinct("_id") == ["needed"]
 
 
@@ -122,8 +122,11 @@ def test_a_retention_that_deletes_alarms_needs_consent_and_can_be_turned_off(sto
 
 def test_deleting_old_daily_summaries_keeps_the_monthly_figures(history):
     def monthly_figures():
-        found = [history.report(f"period={period}") for period in ("2037-10", "2037-10&team=web", "2037-11")]
-        return [(each["current"], each["previous"], each["noisiest_checks"], each["history_since"]) for each in found]
+        reports = [history.report(f"period={period}") for period in ("2037-10", "2037-10&team=web", "2037-11")]
+        return [
+            (report["current"], report["previous"], report["noisiest_checks"], report["history_since"])
+            for report in reports
+        ]
 
     def october(collection):
         return history.db[collection].count_documents({"_id": {"$regex": "^2037-10-"}})

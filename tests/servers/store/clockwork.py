@@ -127,8 +127,8 @@ class Clockwork:
 
     def alarms(self, name: str = "web/disk") -> list[dict[str, Any]]:
         """Return the alarms of an entity with all their steps, the oldest first."""
-        found = self.db[alarms.COLLECTION].find({"entity_id": id_of(*name.split("/"))}, sort=[("created", 1)])
-        return [alarms.get_with_steps(self.db, each["_id"]) for each in found]
+        documents = self.db[alarms.COLLECTION].find({"entity_id": id_of(*name.split("/"))}, sort=[("created", 1)])
+        return [alarms.get_with_steps(self.db, alarm["_id"]) for alarm in documents]
 
     def alarm(self, name: str = "web/disk") -> dict[str, Any]:
         return self.alarms(name)[-1]
@@ -141,5 +141,5 @@ class Clockwork:
 
     def notified_changes(self) -> list[str]:
         """Return the changes that each notification reports, excluding notifications about the source."""
-        found = self.db[notifications.COLLECTION].find({"entity_id": {"$not": {"$regex": "poller1"}}})
-        return [" ".join(each["happened"]) for each in found]
+        documents = self.db[notifications.COLLECTION].find({"entity_id": {"$not": {"$regex": "poller1"}}})
+        return [" ".join(notification["happened"]) for notification in documents]

@@ -69,8 +69,8 @@ def explained(
 
 def examined(watched: tuple[Store, Commands], read: Callable[[Store], object]) -> list[int]:
     """Run a query, and return the number of index keys that each command examines."""
-    found = plans(watched, read, "executionStats")
-    return [sum(values(plan, "totalKeysExamined")) for _, plan in found]
+    query_plans = plans(watched, read, "executionStats")
+    return [sum(values(plan, "totalKeysExamined")) for _, plan in query_plans]
 
 
 def plans(
@@ -80,11 +80,11 @@ def plans(
     store, commands = watched
     commands.sent.clear()
     read(store)
-    found = []
+    query_plans = []
     for command in [command for command in commands.sent if command["command"] in ("find", "aggregate")]:
         asked = {command["command"]: command[command["command"]]} | {k: command[k] for k in EXPLAINED if k in command}
-        found.append((asked, store.command("explain", asked, verbosity=verbosity)))
-    return found
+        query_plans.append((asked, store.command("explain", asked, verbosity=verbosity)))
+    return query_plans
 
 
 def values(plan: Any, name: str) -> Iterator[int]:

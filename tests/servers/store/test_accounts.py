@@ -82,7 +82,7 @@ def test_a_user_is_shown_without_a_hash(store):
     assert (shown[0]["keys"], shown[0]["has_password"], shown[0]["mail"]) == (["main"], True, "ann@example.org")
     assert "aa11" not in str(shown)
     assert "a hash" not in str(shown)
-    assert [each["id"] for each in accounts.listing(store, UserQuery(enabled=False)).data] == ["bob"]
+    assert [user["id"] for user in accounts.listing(store, UserQuery(enabled=False)).data] == ["bob"]
 
 
 def test_last_use_times_survive_changes_to_the_account(store):
@@ -95,25 +95,25 @@ def test_last_use_times_survive_changes_to_the_account(store):
     users.save(store, msgspec.structs.replace(ANN, authkeys=keys[1:]))
     [key] = accounts.keys(store, KeyQuery()).data
     assert (key["id"], key["last_used"]) == ("wall", datetime.fromtimestamp(1000, UTC))
-    found = accounts.get(store, "ann")
-    assert found is not None
-    assert found["last_login"] is not None
+    user = accounts.get(store, "ann")
+    assert user is not None
+    assert user["last_login"] is not None
 
 
 def test_the_key_list_is_paginated(store):
     users.save(store, User(name="bob", authkeys=[AuthKey(name, name) for name in "cab"]))
     first = accounts.keys(store, KeyQuery(paging=Paging(limit=2)))
-    assert ([each["id"] for each in first.data], first.total, first.next) == (["a", "b"], 3, 2)
+    assert ([key["id"] for key in first.data], first.total, first.next) == (["a", "b"], 3, 2)
     last = accounts.keys(store, KeyQuery(paging=Paging(skip=2)))
-    assert ([each["id"] for each in last.data], last.next) == (["c"], None)
+    assert ([key["id"] for key in last.data], last.next) == (["c"], None)
 
 
 def test_a_private_view_is_hidden_from_other_users(store):
     assert views.put(store, view("mine"), "ann", 0) is not None
     assert views.put(store, view("ours", shared=True), "ann", None) is not None
     assert views.get(store, "mine", "bob") is None
-    assert [each["id"] for each in views.listing(store, ViewQuery(), "bob").data] == ["ours"]
-    assert [each["id"] for each in views.listing(store, ViewQuery(shared=False), "ann").data] == ["mine"]
+    assert [row["id"] for row in views.listing(store, ViewQuery(), "bob").data] == ["ours"]
+    assert [row["id"] for row in views.listing(store, ViewQuery(shared=False), "ann").data] == ["mine"]
     with pytest.raises(InputError, match="id: 'mine' is already used"):
         views.put(store, view("mine"), "bob", None)
     changed = views.put(store, view("ours", shared=True, title="Ours"), "bob", 1)
@@ -137,8 +137,8 @@ def test_sessions_can_be_listed_and_ended(store):
     for token, user in (("t1", "ann"), ("t2", "ann"), ("t3", "bob")):
         sessions.create(store, token, user, 60, address="192.0.2.1", browser="curl")
     sessions.create(store, "over", "ann", -1)
-    found = sessions.listing(store, sessions.SessionQuery(user="ann"))
-    assert ({each["id"] for each in found.data}, found.data[0]["browser"]) == ({"t1", "t2"}, "curl")
+    page = sessions.listing(store, sessions.SessionQuery(user="ann"))
+    assert ({session["id"] for session in page.data}, page.data[0]["browser"]) == ({"t1", "t2"}, "curl")
     assert sessions.end(store, "ann", "t1") == 2
-    assert {each["id"] for each in sessions.listing(store, sessions.SessionQuery()).data} == {"t1", "t3"}
+    assert {session["id"] for session in sessions.listing(store, sessions.SessionQuery()).data} == {"t1", "t3"}
     assert sessions.end(store, None) == 2

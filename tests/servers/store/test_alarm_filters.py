@@ -25,9 +25,9 @@ STORED = {
 @pytest.fixture
 def stored(store):
     usual = {"open": True, "state": 2, "status": 1, "created": 1.0}
-    found = [usual | {"_id": name, "entity_id": f"component:{name}"} | own for name, own in STORED.items()]
-    store.alarms.insert_many(found)
-    return found
+    documents = [usual | {"_id": name, "entity_id": f"component:{name}"} | own for name, own in STORED.items()]
+    store.alarms.insert_many(documents)
+    return documents
 
 
 FOUND = {
@@ -65,8 +65,8 @@ FOUND = {
 def test_a_search_finds_the_same_in_the_database_and_in_a_stream(store, stored):
     for text, ids in FOUND.items():
         query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
-        assert "".join(sorted(each["_id"] for each in alarms.listing(store, query).data)) == ids, text
-        assert "".join(each["_id"] for each in stored if alarms.compile_matcher(query)(each)) == ids, text
+        assert "".join(sorted(alarm["_id"] for alarm in alarms.listing(store, query).data)) == ids, text
+        assert "".join(alarm["_id"] for alarm in stored if alarms.compile_matcher(query)(alarm)) == ids, text
 
 
 NAMED_WITH_STARS_AND_COLONS = {
@@ -103,8 +103,8 @@ def test_names_with_a_star_and_tags_that_look_like_filters_can_be_found(store, g
     stored = [usual | {"_id": name, "entity_id": name} | own for name, own in NAMED_WITH_STARS_AND_COLONS.items()]
     store.alarms.insert_many(stored)
     query = read_object(alarms.AlarmQuery, given, 0.0)
-    assert {each["_id"] for each in alarms.listing(store, query).data} == set(expected.split())
-    assert [each["_id"] for each in stored if alarms.compile_matcher(query)(each)] == expected.split()
+    assert {alarm["_id"] for alarm in alarms.listing(store, query).data} == set(expected.split())
+    assert [alarm["_id"] for alarm in stored if alarms.compile_matcher(query)(alarm)] == expected.split()
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_an_invalid_infos_filter_is_rejected_with_the_field_name(given, field):
 
 def grouped(store, scope=None, **asked) -> list[tuple]:
     page = groups.listing(store, read_object(groups.GroupQuery, asked, 0.0, within=scope))
-    return [tuple(each.values()) for each in page.data]
+    return [tuple(group.values()) for group in page.data]
 
 
 @pytest.mark.usefixtures("stored")
@@ -138,7 +138,9 @@ def test_groups_report_their_count_worst_state_and_unhandled_alarms(store):
 @pytest.mark.usefixtures("stored")
 def test_the_group_list_is_paginated(store):
     asked = ({"limit": 2}, {"start": 2}, {"limit": 0}, {"team": "none"})
-    pages = [groups.listing(store, read_object(groups.GroupQuery, each | {"by": "team"}, 0.0)) for each in asked]
+    pages = [
+        groups.listing(store, read_object(groups.GroupQuery, parameters | {"by": "team"}, 0.0)) for parameters in asked
+    ]
     assert [(page.total, len(page.data), page.next) for page in pages] == [
         (3, 2, 2),
         (3, 1, None),

@@ -25,8 +25,8 @@ def test_archived_step_lookups_are_batched_and_stop_at_the_first_segment_without
     searches = {steps.segment_id("third", at): {"third", "second" if at else "first"} for at in ALARMS}
     commands.sent.clear()
 
-    found = steps.steps_of_events(db, searches)
+    steps_by_alarm = steps.steps_of_events(db, searches)
 
-    assert [step.e for step in found.pop("a0")] == ["third"]
-    assert [[step.e for step in each] for each in found.values()] == [["second", "third"]] * 199
+    assert [step.e for step in steps_by_alarm.pop("a0")] == ["third"]
+    assert [[step.e for step in alarm_steps] for alarm_steps in steps_by_alarm.values()] == [["second", "third"]] * 199
     assert commands.names() == ["find"] * 3

@@ -29,9 +29,9 @@ def backlog(store):
 
 def count_examined(watched, read) -> tuple[int, int]:
     """Return the numbers of index keys and of documents that ``read`` examines."""
-    found = [plan for _, plan in plans(watched, read, "executionStats")]
-    assert found
-    return sum(values(found, "totalKeysExamined")), sum(values(found, "totalDocsExamined"))
+    query_plans = [plan for _, plan in plans(watched, read, "executionStats")]
+    assert query_plans
+    return sum(values(query_plans, "totalKeysExamined")), sum(values(query_plans, "totalDocsExamined"))
 
 
 def test_finding_the_due_queues_does_not_read_their_messages(backlog, watched):

@@ -26,11 +26,11 @@ def feed(store):
 @pytest.fixture
 def reads(site, monkeypatch):  # noqa: ARG001 - the first run of the site reads all alarms
     """The ids of the alarms that grouping has read from the database."""
-    found, read = [], alarms.open_with_fields
+    alarm_ids, read = [], alarms.open_with_fields
     monkeypatch.setattr(
-        alarms, "open_with_fields", lambda db, ids, *more: found.extend(ids or ()) or read(db, ids, *more)
+        alarms, "open_with_fields", lambda db, ids, *more: alarm_ids.extend(ids or ()) or read(db, ids, *more)
     )
-    return found
+    return alarm_ids
 
 
 def cause_of(site, name):

@@ -35,14 +35,14 @@ HOST = "component:host"
 
 def event(name: str, timestamp: float, **fields: Any) -> Event:
     raw = {"connector": "c", "connector_name": "n", "component": "host", "state": 0, "event_id": name}
-    found = normalise(raw | {"timestamp": timestamp} | fields, timestamp + 1e6)
-    assert found.timestamp == timestamp
-    return found
+    normalised_event = normalise(raw | {"timestamp": timestamp} | fields, timestamp + 1e6)
+    assert normalised_event.timestamp == timestamp
+    return normalised_event
 
 
 def log(store: Store, *batch: Event, received: float | None = None):
     """Store a batch as the engines do."""
-    moment = max(each.timestamp for each in batch) if received is None else received
+    moment = max(batch_event.timestamp for batch_event in batch) if received is None else received
     context = StoreContext(store, moment)
     for engine in (Perfdata(8), EventStore()):
         apply(store, engine.process(Batch(batch), context).write)
@@ -63,14 +63,14 @@ def ids(page: Page) -> list[str]:
 
 def walk(store: Store, limit: int, between: Callable[[], object] = lambda: None, **query: Any) -> list[str]:
     """Return the ids of all pages of a list."""
-    found: list[str] = []
+    event_ids: list[str] = []
     after, sort = "", query.pop("sort", "")
     while True:
         page = events.listing(store, EventQuery(**query, paging=Paging(0, limit, sort, after=after)))
-        found += ids(page)
+        event_ids += ids(page)
         assert page.next is None or isinstance(page.next, str)
         if page.next is None:
-            return found
+            return event_ids
         after = page.next
         between()
 
@@ -212,11 +212,11 @@ def test_large_events_reduce_the_page_size(store):
 def test_an_event_is_read_back_as_it_came(store):
     sent = event("one", NOW, extra={"a.b": 1, "$c": {"": [1, None]}}, output="é\ud83d\ude00"[:1], tags=["t"])
     log(store, sent, received=NOW + 2)
-    found = event_log.get(store, "one")
-    assert found is not None
-    assert found.pop("received").timestamp() == NOW + 2
-    assert found == to_document(sent)
-    assert found["extra"] == {"a.b": 1, "$c": {"": [1, None]}}
+    logged_event = event_log.get(store, "one")
+    assert logged_event is not None
+    assert logged_event.pop("received").timestamp() == NOW + 2
+    assert logged_event == to_document(sent)
+    assert logged_event["extra"] == {"a.b": 1, "$c": {"": [1, None]}}
 
 
 def test_an_event_is_found_by_its_id_whatever_its_time(store):
@@ -257,8 +257,11 @@ def test_newest_checks_returns_the_latest_check_of_each_entity(store):
             received=NOW - begin / 100,
         )
     measures = [event(f"p{at}", NOW, component="c0", event_type="perf", perf_data="a=1", state=None) for at in range(9)]
-    for each in (*measures, event("q", NOW, component="measured", event_type="perf", perf_data="a=1", state=None)):
-        log(store, each, received=NOW + 1)
+    for perf_event in (
+        *measures,
+        event("q", NOW, component="measured", event_type="perf", perf_data="a=1", state=None),
+    ):
+        log(store, perf_event, received=NOW + 1)
     since = {f"component:c{at}": NOW - 600 for at in range(50)} | {"component:measured": NOW, "component:none": 0.0}
     expected = {f"component:c{at}": NOW - at for at in range(50)}
     assert event_log.newest_checks(store, since, NOW) == expected
@@ -280,23 +283,23 @@ def series(store):
 
 
 def points(store: Store, metric: str = "load", since: float = NOW - 8000) -> list[tuple[float, float]]:
-    found = metrics.window(store, HOST, metric, since, NOW + 10)
-    assert found is not None
-    return found.points
+    window = metrics.window(store, HOST, metric, since, NOW + 10)
+    assert window is not None
+    return window.points
 
 
 def test_a_metric_window_returns_the_points_in_its_time_range(series):
-    found = metrics.window(series, HOST, "load", NOW - 7200, NOW - 7030)
-    assert found == metrics.Series(HOST, "load", "s", [(NOW - 7200, 0.0), (NOW - 7140, 1.0), (NOW - 7080, 2.0)])
+    window = metrics.window(series, HOST, "load", NOW - 7200, NOW - 7030)
+    assert window == metrics.Series(HOST, "load", "s", [(NOW - 7200, 0.0), (NOW - 7140, 1.0), (NOW - 7080, 2.0)])
     assert [value for _, value in points(series, "a.b $c")] == [1.0] * 120
     assert metrics.window(series, HOST, "none", 0, NOW) is None
     assert metrics.window(series, "component:none", "load", 0, NOW) is None
 
 
 def test_an_interval_aggregates_metric_points_into_buckets(series):
-    found = metrics.window(series, HOST, "load", NOW - 7200, NOW, interval=3600.0, aggregate="max")
-    assert found is not None
-    assert [value for _, value in found.points] == [29.0, 89.0, 119.0]
+    window = metrics.window(series, HOST, "load", NOW - 7200, NOW, interval=3600.0, aggregate="max")
+    assert window is not None
+    assert [value for _, value in window.points] == [29.0, 89.0, 119.0]
 
 
 def test_compaction_and_merging_do_not_change_metric_results(series):
@@ -341,8 +344,10 @@ def test_a_query_for_too_many_points_is_rejected_with_a_hint_to_set_an_interval(
 
 def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     old = [event(f"e{at}", NOW - 100 + at) for at in range(30)]
-    dates = {each.event_id: segments.pack([each], {}, each.timestamp)[0]["at"] for each in old}
-    store[legacy_log.EVENTS].insert_many([to_document(each) | {"received": dates[each.event_id]} for each in old])
+    dates = {old_event.event_id: segments.pack([old_event], {}, old_event.timestamp)[0]["at"] for old_event in old}
+    store[legacy_log.EVENTS].insert_many(
+        [to_document(old_event) | {"received": dates[old_event.event_id]} for old_event in old]
+    )
     raw = [{"_id": {"e": HOST, "t": int((NOW - at) * 1000), "k": str(at)}, "v": {"load": float(at)}} for at in range(5)]
     store[legacy_log.METRICS].insert_many(raw)
     apply(store, {metrics.NAMES: [metrics.name(HOST, "load", "s")]})
@@ -350,7 +355,7 @@ def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     first = EventStore().beat(NOW, StoreContext(store))
     apply(store, {"event_log": first.write["event_log"]})  # and here the process died
     beat(store, EventStore(), NOW)
-    assert sorted(walk(store, 10)) == sorted(["new", *(each.event_id for each in old)])
+    assert sorted(walk(store, 10)) == sorted(["new", *(old_event.event_id for old_event in old)])
     assert [value for _, value in points(store)] == [4.0, 3.0, 2.0, 1.0, 0.0]
     assert [store[name].count_documents({}) for name in (legacy_log.EVENTS, legacy_log.METRICS)] == [0, 0]
 
@@ -379,9 +384,9 @@ READS: dict[str, Callable[[Store], object]] = {
 @pytest.mark.parametrize("what", sorted(READS))
 def test_no_event_log_query_needs_a_collection_scan(history, watched, what):
     apply(history, {metrics.NAMES: [metrics.name("resource:host1/cpu", "load")]})
-    found = explained(watched, READS[what])
-    assert found
-    for asked, stages in found:
+    query_plans = explained(watched, READS[what])
+    assert query_plans
+    for asked, stages in query_plans:
         assert "COLLSCAN" not in stages, asked
 
 
@@ -396,8 +401,8 @@ def test_looking_up_unknown_ids_reads_no_segment(watched):
     for number in range(50):
         log(watched[0], *[event(f"e{number}.{at}", NOW - number) for at in range(100)])
     absent = [(f"absent{number}", NOW) for number in range(1000)]
-    found = plans(watched, lambda db: event_log.contents(db, absent), "executionStats")
-    assert [sum(values(plan, "totalDocsExamined")) for _, plan in found] == [0]
+    query_plans = plans(watched, lambda db: event_log.contents(db, absent), "executionStats")
+    assert [sum(values(plan, "totalDocsExamined")) for _, plan in query_plans] == [0]
 
 
 @pytest.mark.parametrize("limit", [1, 7, 50])

@@ -33,7 +33,10 @@ def attempt(db, alarm, *, receiver="", age=0.0, rule="night"):
 
 
 def failing(db):
-    return {each.label: (each.error, each.is_retried) for each in failures.find_failing(db, time.time())}
+    return {
+        destination.label: (destination.error, destination.is_retried)
+        for destination in failures.find_failing(db, time.time())
+    }
 
 
 def test_each_failing_destination_is_listed_with_its_latest_error(store):

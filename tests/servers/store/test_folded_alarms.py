@@ -42,13 +42,13 @@ STORED = {
 
 @pytest.fixture(autouse=True)
 def stored(store):
-    found = [
+    documents = [
         {"_id": name, "entity_id": f"component:{name}", "open": True, "state": 2, "status": 1, "created": float(at)}
         | own
         for at, (name, own) in enumerate(STORED.items())
     ]
-    store.alarms.insert_many(found)
-    return found
+    store.alarms.insert_many(documents)
+    return documents
 
 
 def query_of(scope: Scope | None = None, **asked: object) -> alarms.AlarmQuery:
@@ -56,7 +56,7 @@ def query_of(scope: Scope | None = None, **asked: object) -> alarms.AlarmQuery:
 
 
 def ids(found) -> str:
-    return "".join(each["_id"] for each in found)
+    return "".join(alarm["_id"] for alarm in found)
 
 
 @pytest.mark.parametrize(
@@ -103,8 +103,8 @@ def test_paging_by_group_size_lists_each_row_once(store):
 
 def test_a_root_cause_counts_once_with_the_worst_state_of_its_grouped_alarms(store):
     query = read_object(groups.GroupQuery, {"fold": True, "by": "team", "sort": "value"}, 0.0)
-    found = [(each["value"], each["count"], each["state"]) for each in groups.listing(store, query).data]
-    assert found == [(None, 5, 2), ("network", 1, 2)]
+    rows = [(group["value"], group["count"], group["state"]) for group in groups.listing(store, query).data]
+    assert rows == [(None, 5, 2), ("network", 1, 2)]
 
 
 def test_the_cause_filter_rejects_a_short_alarm_name():

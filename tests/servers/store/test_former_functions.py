@@ -46,8 +46,8 @@ def test_candidate_windows_for_an_entity_either_list_it_or_have_a_pattern(store)
         {"id": "later", "hosts": ["db1"], "start": "2039-01-01T00:00:00Z", "stop": "2039-01-02T00:00:00Z"},
     ):
         rules.put(store, rules.update_of(KIND.name, parse(MaintenanceWindow, period | fields), "ann"))
-    found = windows.perhaps_covering(store, "resource:db1/disk", NOW, 2_140_000_000)
-    assert {each["id"]: each.get("listed") for each in found} == {"named": True, "matching": None}
+    candidates = windows.perhaps_covering(store, "resource:db1/disk", NOW, 2_140_000_000)
+    assert {window["id"]: window.get("listed") for window in candidates} == {"named": True, "matching": None}
 
 
 def test_the_legacy_step_lookup_still_returns_an_events_archived_steps_as_a_list(store):

@@ -469,7 +469,7 @@ def test_syslog_lines_are_applied_in_arrival_order_regardless_of_their_timestamp
         line = syslog.parse(f"<11>1 {written} web1 app - - - {state}".encode(), site.now, UTC)
         sent = line | {"kind": "syslog", "id": str(number), "received": site.now - 2 + number}
         site.web.data("POST", "/sources/gateway/gw1", [sent])
-    assert (site.states(), [each.timestamp for each in site.logged()]) == (
+    assert (site.states(), [event.timestamp for event in site.logged()]) == (
         {"web1/None": 1},
         [site.now - 2, site.now - 1],
     )

@@ -34,7 +34,7 @@ PATTERNS = ("web*", "*", "db.1", "*/disk", "web1/d*", "café", "a|b", "(x/*")
 def some_alarm(chance: random.Random, number: int) -> Document:
     """Return an alarm; fields that an alarm need not have are left out now and then."""
     component, resource = chance.choice(NAMES), chance.choice(["disk", "cpu", "Disk"])
-    found: Document = {
+    document: Document = {
         "open": chance.random() < 0.6,
         "entity_id": f"resource:{component}/{resource}",
         "state": chance.randrange(4),
@@ -50,7 +50,7 @@ def some_alarm(chance: random.Random, number: int) -> Document:
         "tags": chance.sample(NAMES, chance.randrange(3)),
     }
     optional = ("resource", "ack", "snooze", "tags", "output")
-    kept = {name: value for name, value in found.items() if name not in optional or chance.random() < 0.9}
+    kept = {name: value for name, value in document.items() if name not in optional or chance.random() < 0.9}
     return {"_id": f"a{number}"} | kept
 
 
@@ -91,8 +91,8 @@ def test_the_in_memory_filter_matches_the_same_alarms_as_the_database(store):
             alarms.compile_immutable_matcher(query),
         )
         seen = [document for document in documents if within is None or within.holds(document["entity_id"])]
-        found = {each["_id"] for each in seen if meets(each)}
-        assert found == set(alarms.matching_ids(store, query, 1000)), query
-        assert found <= {each["_id"] for each in seen if may_meet(each)}, query
-        found_any += bool(found)
+        matched_ids = {alarm["_id"] for alarm in seen if meets(alarm)}
+        assert matched_ids == set(alarms.matching_ids(store, query, 1000)), query
+        assert matched_ids <= {alarm["_id"] for alarm in seen if may_meet(alarm)}, query
+        found_any += bool(matched_ids)
     assert found_any > 100

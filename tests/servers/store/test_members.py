@@ -34,7 +34,9 @@ def some_entity(chance: random.Random, host: str, service: str | None) -> dict:
         "tags": chance.sample(["x", "y"], chance.randrange(3)),
         "infos": escape_keys({name: value for name, value in infos.items() if chance.random() < 0.6}),
     }
-    parents = [id_of(each) for each in chance.sample(HOSTS[:3], chance.randrange(2))] + [id_of(host)] * bool(service)
+    parents = [id_of(parent) for parent in chance.sample(HOSTS[:3], chance.randrange(2))] + [id_of(host)] * bool(
+        service
+    )
     named = {"_id": id_of(host, service), "name": service or host, "component": host, "parents": parents}
     given = {name: value for name, value in facts.items() if chance.random() < 0.6}
     return named | {"type": "resource" if service else "component"} | given
@@ -46,7 +48,7 @@ def test_a_scope_contains_the_entities_whose_alarms_the_same_search_finds(store)
     stored.append({"_id": connector_id("web1", "x"), "type": "connector", "name": "x", "team": "b"})
     stored[-5]["deleted"] = True
     store.entities.insert_many(stored)
-    known = {each["_id"]: each for each in stored}
+    known = {entity["_id"]: entity for entity in stored}
     facts = {name: fields_of(entities.facts_of(name, known)) | {"open": True} for name in known}
     for text in (*TERMS, *(" ".join(chance.sample(TERMS, chance.randint(2, 3))) for _ in range(60))):
         meets = alarms.compile_matcher(read_object(alarms.AlarmQuery, {"q": text}, 0.0))
@@ -56,7 +58,7 @@ def test_a_scope_contains_the_entities_whose_alarms_the_same_search_finds(store)
         lists = [Listing("entities", {}, "", entity="_id", host=host) for host in ("", "component")]
         for condition in (
             {"$expr": scope_expression(scope, "$_id")},
-            *(restrict_to_scope(each, {}, scope) for each in lists),
+            *(restrict_to_scope(listing, {}, scope) for listing in lists),
         ):
             assert {document["_id"] for document in store.entities.find(condition)} == wanted, text
 
@@ -85,11 +87,11 @@ def site(store):
 
 def found(site, text: str, scope: Scope | None = None) -> str:
     page = events.listing(site, read_object(events.EventQuery, {"q": text}, 0.0, within=scope))
-    return "".join(sorted(each["_id"] for each in page.data))
+    return "".join(sorted(row["_id"] for row in page.data))
 
 
 def test_events_can_be_filtered_by_fields_of_their_entities(site):
-    assert [found(site, each) for each in ("team:net", "team:net team:db", "-team:net", "team:x")] == [
+    assert [found(site, search_text) for search_text in ("team:net", "team:net team:db", "-team:net", "team:x")] == [
         "a",
         "ab",
         "bc",

@@ -55,8 +55,8 @@ def test_a_unique_index_allows_only_one_open_alarm_per_entity(db):
 
 def test_ttl_indexes_follow_the_retention_settings(db):
     migrations.ensure(db, Retention(events=100, metrics_hourly=300, dead_letters=400))
-    found = {name: expiry(db, name) for name in ("event_log", "metrics_hourly", "dead_letters")}
-    assert found == {"event_log": 100, "metrics_hourly": 300, "dead_letters": 400}
+    expiries = {name: expiry(db, name) for name in ("event_log", "metrics_hourly", "dead_letters")}
+    assert expiries == {"event_log": 100, "metrics_hourly": 300, "dead_letters": 400}
     assert db.sessions.index_information()["expiry"]["expireAfterSeconds"] == 0
 
 
@@ -170,9 +170,9 @@ def test_the_lock_is_kept_while_a_step_is_slow(db, monkeypatch):
 
 def held_until(db: Store) -> datetime:
     """Return the expiry time of the migration lock."""
-    found = db.leases.find_one({"_id": "migration"})
-    assert found is not None
-    until: datetime = found["until"]
+    lease = db.leases.find_one({"_id": "migration"})
+    assert lease is not None
+    until: datetime = lease["until"]
     return until
 
 
@@ -203,8 +203,8 @@ def test_migration_adds_timers_to_old_open_alarms_and_resumes_after_an_interrupt
     for name, fields in old.items():
         db.alarms.insert_one({"_id": name, "entity_id": name, "open": True, "updated": 7.0} | fields)
     assert "step 3: open alarms get timers" in migrations.ensure(db)
-    found = {document["_id"]: document.get("wake_at") for document in db.alarms.find()}
-    assert found == {"ok": 7.0, "cancelled": 7.0, "burning": None, "resolved": None, "done": 90.0}
+    wake_times = {document["_id"]: document.get("wake_at") for document in db.alarms.find()}
+    assert wake_times == {"ok": 7.0, "cancelled": 7.0, "burning": None, "resolved": None, "done": 90.0}
 
 
 def test_users_of_an_older_release_keep_their_role(db):
@@ -239,12 +239,12 @@ def test_migration_expires_alarms_with_outdated_alert_ids_within_a_day(db):
         }
         db.alarms.insert_one(own | facts)
     assert migrations.ensure(db)[0].startswith("step 7: ")
-    found = {document["_id"]: document for document in db.alarms.find({"alerts": {"$exists": True}})}
-    assert set(found) == {"burning", "snoozed"}
-    [alert] = found["burning"]["alerts"]
-    assert alert == {"fingerprint": "", "state": 2, "output": "it burns", "ends": found["burning"]["wake_at"]}
+    alarms_by_id = {document["_id"]: document for document in db.alarms.find({"alerts": {"$exists": True}})}
+    assert set(alarms_by_id) == {"burning", "snoozed"}
+    [alert] = alarms_by_id["burning"]["alerts"]
+    assert alert == {"fingerprint": "", "state": 2, "output": "it burns", "ends": alarms_by_id["burning"]["wake_at"]}
     assert 86_000 < alert["ends"] - time.time() <= 86_400
-    assert (found["burning"]["rev"], found["snoozed"]["wake_at"]) == (2, 5.0)
+    assert (alarms_by_id["burning"]["rev"], alarms_by_id["snoozed"]["wake_at"]) == (2, 5.0)
 
 
 @pytest.mark.parametrize(("version", "name"), [(3, "by_last_event"), (4, "by_state")])

@@ -61,7 +61,7 @@ def test_alarms_that_join_an_acknowledged_cause_later_trigger_one_more_page(site
     site.act("ack", "web")
     assert site.run(MINUTE, step=MINUTE) == []
     for number in range(3):
-        site.checks(2, *(f"web/late{number}{each}" for each in range(10)))
+        site.checks(2, *(f"web/late{number}{index}" for index in range(10)))
         site.run(1)
     assert site.run(10) == ["first web reminder"]
 

@@ -28,15 +28,15 @@ def put(db: Store, event: str, alarm: str = "a", rule: str = "r", at: float = NO
 
 
 def claim(db: Store, now: float = NOW + 1, rule: str = "r") -> ClaimedNotification:
-    found = notifications.claim(db, Lane("rule", rule), now, 60.0, set())
-    assert found is not None
-    return found
+    notification = notifications.claim(db, Lane("rule", rule), now, 60.0, set())
+    assert notification is not None
+    return notification
 
 
 def stored(db: Store, key: str) -> dict[str, Any]:
-    found = notifications.get(db, key)
-    assert found is not None
-    return found
+    notification = notifications.get(db, key)
+    assert notification is not None
+    return notification
 
 
 def test_a_notification_cannot_be_claimed_again_until_its_claim_expires(db):
@@ -97,8 +97,8 @@ def test_retrying_a_failed_notification_resets_its_attempts(db):
     key = put(db, "e1")
     assert not notifications.retry(db, key, "ann", NOW)
     assert notifications.mark_failed(db, claim(db), "400")
-    found = stored(db, key)
-    assert (found["state"], found["reason"], "wake_at" in found) == ("failed", "400", False)
+    notification = stored(db, key)
+    assert (notification["state"], notification["reason"], "wake_at" in notification) == ("failed", "400", False)
     assert notifications.listing(db, NotificationQuery(state="failed", paging=Paging())).total == 1
     assert notifications.retry(db, key, "ann", NOW + 500)
     again = claim(db, NOW + 501)

@@ -139,7 +139,7 @@ def read_all_pages(web, path, query, cursor_name="after"):
     while True:
         response = web.call("GET", f"{url}?{urlencode(query | cursor)}", role="admin")
         assert response.status == 200, response.data
-        items += [json.dumps(each, sort_keys=True) for each in response.json["data"]]
+        items += [json.dumps(row, sort_keys=True) for row in response.json["data"]]
         if "next" not in response.json:
             return items
         cursor = {cursor_name: response.json["next"]}

@@ -33,9 +33,9 @@ def test_saving_the_same_user_changes_nothing(store):
     assert users.save(store, ANN)
     assert not users.save(store, ANN)
     assert users.save(store, msgspec.structs.replace(ANN, enabled=False))
-    found = users.get(store, "ann")
-    assert found is not None
-    assert not found.enabled
+    user = users.get(store, "ann")
+    assert user is not None
+    assert not user.enabled
 
 
 def test_a_user_is_found_by_api_key_hash(store):
@@ -71,8 +71,8 @@ def test_an_external_login_keeps_its_own_account_and_cannot_take_over_another(st
     eve = users.admit(store, User(name="eve", source="ldap", subject="1"))
     assert eve is not None
     users.save(store, msgspec.structs.replace(eve, enabled=False))
-    found = users.admit(store, User(name="eve-married", source="ldap", subject="1", roles=["admin"]))
-    assert found == msgspec.structs.replace(eve, roles=["admin"], enabled=False)
+    user = users.admit(store, User(name="eve-married", source="ldap", subject="1", roles=["admin"]))
+    assert user == msgspec.structs.replace(eve, roles=["admin"], enabled=False)
     assert users.admit(store, User(name="eve", source="ldap", subject="2")) is None
 
 
@@ -84,10 +84,10 @@ def test_a_deleted_user_is_no_longer_listed(store):
 
 def test_a_session_stores_its_user_extra_fields_and_expiry(store):
     sessions.create(store, "t1", "ann", 60, csrf="x", strange="$user")
-    found = sessions.find(store, "t1")
-    assert found is not None
-    assert (found["user"], found["csrf"], found["strange"]) == ("ann", "x", "$user")
-    assert found["expires"] - found["created"] == timedelta(seconds=60)
+    session = sessions.find(store, "t1")
+    assert session is not None
+    assert (session["user"], session["csrf"], session["strange"]) == ("ann", "x", "$user")
+    assert session["expires"] - session["created"] == timedelta(seconds=60)
     assert sessions.find(store, "t2") is None
 
 
@@ -116,8 +116,8 @@ def test_expired_sessions_are_deleted(store):
 def test_announced_instances_are_listed_with_their_details(store):
     leases.announce(store, "worker", "h1", 1, {"pid": 7, "partitions": [0, 1], "note": "$x"})
     leases.announce(store, "cleaner", "h1", 1, {"pid": 8})
-    found = leases.instances(store, max_age=60)
-    assert [instance["_id"] for instance in found] == ["instance:cleaner:h1:1", "instance:worker:h1:1"]
+    instances = leases.instances(store, max_age=60)
+    assert [instance["_id"] for instance in instances] == ["instance:cleaner:h1:1", "instance:worker:h1:1"]
     (worker,) = leases.instances(store, 60, "worker")
     assert (worker["pid"], worker["partitions"], worker["note"], worker["n"]) == (7, [0, 1], "$x", 1)
     assert 0 <= worker["age"] < 60
@@ -126,16 +126,16 @@ def test_announced_instances_are_listed_with_their_details(store):
 def test_an_instances_new_status_report_replaces_its_previous_one(store):
     leases.announce(store, "worker", "h1", 1, {"old": 1})
     leases.announce(store, "worker", "h1", 1, {"new": 2})
-    (found,) = leases.instances(store, 60)
-    assert found["new"] == 2
-    assert "old" not in found
+    (instance,) = leases.instances(store, 60)
+    assert instance["new"] == 2
+    assert "old" not in instance
 
 
 def test_silent_instances_are_not_listed_as_live_and_can_be_purged(store):
     leases.announce(store, "worker", "h1", 1, {})
     leases.announce(store, "worker", "h2", 1, {})
     store.leases.update_one({"_id": "instance:worker:h1:1"}, {"$set": {"seen": datetime.now(UTC) - timedelta(hours=1)}})
-    assert [found["host"] for found in leases.instances(store, 60)] == ["h2"]
+    assert [instance["host"] for instance in leases.instances(store, 60)] == ["h2"]
     assert len(leases.all_instances(store)) == 2
     assert leases.forget_dead(store, 60) == 1
     assert leases.forget_dead(store, 60) == 0
@@ -147,9 +147,9 @@ def test_process_starts_are_counted_until_a_clean_shutdown(store):
     for expected in (1, 2, 3):
         leases.begin(store, "worker", "h1", 1)
         leases.announce(store, "worker", "h1", 1, {"pid": expected})
-        (found,) = leases.all_instances(store)
-        assert len(found["starts"]) == expected
-        assert all(0 <= seconds < 60 for seconds in found["starts"])
+        (instance,) = leases.all_instances(store)
+        assert len(instance["starts"]) == expected
+        assert all(0 <= seconds < 60 for seconds in instance["starts"])
     leases.withdraw(store, "worker", "h1", 1)
     leases.begin(store, "worker", "h1", 1)
     assert len(leases.all_instances(store)[0]["starts"]) == 1
@@ -163,12 +163,12 @@ def test_a_crashed_instance_keeps_its_error_and_is_not_listed_as_live(store):
     leases.announce(store, "worker", "h1", 1, {"partitions": [0, 1]})
     leases.fail(store, "worker", "h1", 1, "ValueError: $year")
     assert leases.instances(store, 60) == []
-    (found,) = leases.all_instances(store)
-    assert (found["ended"], found["error"], found["partitions"]) == (True, "ValueError: $year", [])
+    (instance,) = leases.all_instances(store)
+    assert (instance["ended"], instance["error"], instance["partitions"]) == (True, "ValueError: $year", [])
     leases.begin(store, "worker", "h1", 1)
     leases.announce(store, "worker", "h1", 1, {})
-    (found,) = leases.instances(store, 60)
-    assert found["error"] == "ValueError: $year", "what ended it the last time stays to be told"
+    (instance,) = leases.instances(store, 60)
+    assert instance["error"] == "ValueError: $year", "what ended it the last time stays to be told"
 
 
 def test_forgetting_a_host_removes_its_instances(store):
@@ -176,7 +176,7 @@ def test_forgetting_a_host_removes_its_instances(store):
     leases.announce(store, "worker", "h2", 1, {})
     assert leases.forget_host(store, "h2") == 1
     assert leases.forget_host(store, "h2") == 0
-    assert [found["host"] for found in leases.all_instances(store)] == ["h1"]
+    assert [instance["host"] for instance in leases.all_instances(store)] == ["h1"]
 
 
 def test_the_engine_chain_layout_is_stored_for_hosts_without_its_config_file(store):

@@ -89,9 +89,9 @@ def test_show_all_lists_open_and_resolved_alarms(filled):
 
 def test_alarm_lists_omit_the_step_history(filled):
     assert "steps" not in alarms.listing(filled, AlarmQuery(paging=Paging(limit=1))).data[0]
-    found = alarms.get(filled, "a001")
-    assert found is not None
-    assert len(found["steps"]) == 1
+    document = alarms.get(filled, "a001")
+    assert document is not None
+    assert len(document["steps"]) == 1
 
 
 @pytest.mark.parametrize(
@@ -131,11 +131,11 @@ ORDERS = [(show, sign + name) for show, names in SORTS.items() for name in names
 
 def paged(db: Store, query: AlarmQuery) -> list[Page]:
     """Return all pages of a list, following ``next``."""
-    found = [alarms.listing(db, query)]
-    while found[-1].next is not None:
-        after = str(found[-1].next)
-        found.append(alarms.listing(db, replace(query, paging=dataclasses.replace(query.paging, after=after))))
-    return found
+    pages = [alarms.listing(db, query)]
+    while pages[-1].next is not None:
+        after = str(pages[-1].next)
+        pages.append(alarms.listing(db, replace(query, paging=dataclasses.replace(query.paging, after=after))))
+    return pages
 
 
 @pytest.mark.parametrize(("show", "sort"), ORDERS)
@@ -143,9 +143,9 @@ def test_pagination_returns_each_alarm_once_in_every_sort_order(filled, show, so
     filled.alarms.update_many({"state": {"$gt": 1}}, {"$set": {"resource": None, "created": 5.0, "updated": 5.0}})
     pages = paged(filled, AlarmQuery(show=show, paging=Paging(limit=7, sort=sort)))
     assert {len(page.data) for page in pages[:-1]} == {7}
-    found = [document for page in pages for document in page.data]
-    assert len({document["_id"] for document in found}) == len(found) == (100 if show == "all" else 50)
-    values = [document[sort.lstrip("-")] for document in found]
+    documents = [document for page in pages for document in page.data]
+    assert len({document["_id"] for document in documents}) == len(documents) == (100 if show == "all" else 50)
+    values = [document[sort.lstrip("-")] for document in documents]
     assert values == sorted(values, key=lambda value: (value is not None, value), reverse=sort.startswith("-"))
 
 
@@ -159,8 +159,8 @@ def test_changes_between_pages_neither_repeat_nor_skip_other_alarms(filled):
 
 @pytest.mark.parametrize(("show", "sort"), [("resolved", "state"), ("all", "resolved"), ("open", "resolved")])
 def test_every_alarm_list_supports_every_sort_order(filled, show, sort):
-    found = alarms.listing(filled, AlarmQuery(show=show, paging=Paging(sort=sort, limit=1000))).data
-    values = [each.get(sort) or 0 for each in found]
+    documents = alarms.listing(filled, AlarmQuery(show=show, paging=Paging(sort=sort, limit=1000))).data
+    values = [document.get(sort) or 0 for document in documents]
     assert values == sorted(values) != []
 
 
@@ -202,18 +202,20 @@ def test_a_slow_count_times_out_and_gives_an_inexact_total(filled, monkeypatch):
 
 
 def test_open_alarms_are_looked_up_by_entity_id(filled):
-    found = alarms.open_alarms(filled, [f"resource:host{number}/cpu" for number in (2, 3, 4)] + ["component:none"])
-    assert sorted(found) == ["resource:host2/cpu", "resource:host4/cpu"]
-    assert found["resource:host2/cpu"].id == "a002"
-    assert found["resource:host2/cpu"].steps[0].e == "e1"
+    open_alarms = alarms.open_alarms(
+        filled, [f"resource:host{number}/cpu" for number in (2, 3, 4)] + ["component:none"]
+    )
+    assert sorted(open_alarms) == ["resource:host2/cpu", "resource:host4/cpu"]
+    assert open_alarms["resource:host2/cpu"].id == "a002"
+    assert open_alarms["resource:host2/cpu"].steps[0].e == "e1"
 
 
 def test_alarm_summaries_omit_steps_and_output(filled):
-    (found,) = alarms.summaries_by_ids(filled, ["a002", "none"])
+    (summary,) = alarms.summaries_by_ids(filled, ["a002", "none"])
     (whole,) = alarms.by_ids(filled, ["a002"])
     assert whole.steps
     assert whole.output
-    assert found == replace(whole, steps=[], written_by=[], output="", long_output="", initial_output="")
+    assert summary == replace(whole, steps=[], written_by=[], output="", long_output="", initial_output="")
 
 
 def test_the_due_alarm_query_returns_alarms_whose_timer_has_expired(filled):
@@ -251,13 +253,13 @@ def test_the_timer_query_returns_recovered_and_cancelled_alarms_and_those_with_a
 def test_open_alarms_are_counted_by_state_acknowledgement_and_snooze(filled):
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"snooze": {"author": "ann"}}})
     standing = alarms.count_open_by_state(filled)
-    found = {(each.state, each.acknowledged, each.snoozed): each.count for each in standing}
-    assert found == {(0, True, False): 13, (0, False, False): 12, (2, False, False): 24, (2, False, True): 1}
-    assert min(each.oldest for each in standing) == alarm(0)["created"]
+    counts = {(group.state, group.acknowledged, group.snoozed): group.count for group in standing}
+    assert counts == {(0, True, False): 13, (0, False, False): 12, (2, False, False): 24, (2, False, True): 1}
+    assert min(group.oldest for group in standing) == alarm(0)["created"]
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"maintenance": {"window": "w"}}})
     filled.alarms.update_many({"_id": {"$in": ["a006", "a010"]}}, {"$set": {"pending_until": 5.0}})
-    found = {(each.maintenance, each.pending, each.count) for each in alarms.count_open_by_state(filled)}
-    assert {each for each in found if any(each[:2])} == {(True, False, 1), (False, True, 2)}
+    counts = {(group.maintenance, group.pending, group.count) for group in alarms.count_open_by_state(filled)}
+    assert {row for row in counts if any(row[:2])} == {(True, False, 1), (False, True, 2)}
 
 
 PART = {"component": "h1", "parents": ["component:h1"]}
@@ -315,9 +317,9 @@ def test_dead_letters_can_be_filtered_by_engine_and_field(store):
     assert ids(dead_letters.listing(store, DeadLetterQuery(field="state"))) == ["d9"]
     assert ids(dead_letters.listing(store, DeadLetterQuery(search="7 refused"))) == ["d9"]
     assert "body" not in dead_letters.listing(store, DeadLetterQuery()).data[0]
-    found = dead_letters.get(store, "d1")
-    assert found is not None
-    assert found["body"] == b"\xff\x00"
+    document = dead_letters.get(store, "d1")
+    assert document is not None
+    assert document["body"] == b"\xff\x00"
 
 
 def test_marking_a_dead_letter_as_replayed_records_the_user(store):
@@ -325,10 +327,10 @@ def test_marking_a_dead_letter_as_replayed_records_the_user(store):
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "ann")
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "bob")
     assert not dead_letters.mark_replayed(store, {"_id": "d7"}, "ann")
-    found = dead_letters.get(store, "d1")
-    assert found is not None
-    assert (found["replayed_by"], found["replays"]) == ("bob", 2)
-    assert isinstance(found["replayed"], datetime)
+    document = dead_letters.get(store, "d1")
+    assert document is not None
+    assert (document["replayed_by"], document["replays"]) == ("bob", 2)
+    assert isinstance(document["replayed"], datetime)
     assert ids(dead_letters.listing(store, DeadLetterQuery(replayed=True))) == ["d1"]
     assert ids(dead_letters.listing(store, DeadLetterQuery(replayed=False))) == ["d2"]
 
@@ -340,7 +342,7 @@ HOST = "component:h"
 @pytest.fixture
 def named(store):
     known = [(HOST, "load", "s"), (HOST, "a.b $c", None), ("component:i", "load", "s"), ("component:i", "a.b $c", None)]
-    apply(store, {"metric_names": [metrics.name(*each) for each in known]})
+    apply(store, {"metric_names": [metrics.name(*metric) for metric in known]})
     return store
 
 
@@ -350,7 +352,7 @@ def test_metric_names_are_listed_with_their_units_and_can_be_filtered(named):
     page = metrics.names(named, metrics.MetricQuery(entity_id=HOST))
     assert page.data == [{"_id": {"e": HOST, "m": "a.b $c"}, "u": None}, {"_id": {"e": HOST, "m": "load"}, "u": "s"}]
     page = metrics.names(named, metrics.MetricQuery(search="i LOAD"))
-    assert [found["_id"]["e"] for found in page.data] == ["component:i"]
+    assert [metric["_id"]["e"] for metric in page.data] == ["component:i"]
 
 
 def test_omitted_fields_do_not_count_toward_the_page_size_limit(store):
@@ -431,9 +433,9 @@ SORTS_FEW = {"entities of a component", "children", "alarms of a component"}
 @pytest.mark.parametrize("what", sorted(INDEXED))
 def test_no_query_needs_a_collection_scan_or_an_in_memory_sort(watched, what):
     fill_some(watched[0])
-    found = explained(watched, INDEXED[what])
-    assert found, f"{what} read nothing: {watched[1].names()}"
-    for asked, plan in found:
+    query_plans = explained(watched, INDEXED[what])
+    assert query_plans, f"{what} read nothing: {watched[1].names()}"
+    for asked, plan in query_plans:
         assert "COLLSCAN" not in plan, f"{what}: {asked}"
         assert plan & {"IXSCAN", "EXPRESS_IXSCAN", "EXPRESS_IDHACK", "IDHACK", "EOF", "COUNT_SCAN"}, f"{what}: {plan}"
         if what not in SORTS_FEW:

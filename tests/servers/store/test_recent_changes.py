@@ -148,7 +148,7 @@ def test_a_site_without_changes_makes_one_query_for_a_burst_of_pages(sending, wa
     for host in ("web1", "web2", "web3"):
         sending.put(host)
     assert len(sending.after()) == 3
-    assert [each.get("find") for each in commands.sent].count(recent_changes.COLLECTION) == 1
+    assert [command.get("find") for command in commands.sent].count(recent_changes.COLLECTION) == 1
 
 
 @pytest.mark.parametrize(("role", "shown"), [("operator", ["web1", "switch"]), ("scoped", ["web1"]), ("pager", [])])

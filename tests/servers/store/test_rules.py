@@ -34,10 +34,10 @@ def test_a_rule_is_made_replaced_and_deleted_by_its_revision(store):
     second = rules.put(store, RuleUpdate(FILTER, rule("a", description="x"), "bob"), rev=1)
     assert second is not None
     assert (second["rev"], second["author"], second["created"] <= second["updated"]) == (2, "bob", True)
-    found = rules.get(store, FILTER, "a")
-    assert found is not None
-    assert rules.without_metadata(found) == rule("a", description="x")
-    assert found["counts"] == {"matched": 0, "dropped": 0, "failed": 0}
+    stored_rule = rules.get(store, FILTER, "a")
+    assert stored_rule is not None
+    assert rules.without_metadata(stored_rule) == rule("a", description="x")
+    assert stored_rule["counts"] == {"matched": 0, "dropped": 0, "failed": 0}
     assert not rules.delete(store, FILTER, "a", rev=1)
     assert rules.delete(store, FILTER, "a", rev=2)
     assert not rules.delete(store, FILTER, "a")
@@ -55,7 +55,7 @@ def test_several_rules_are_stored_at_once_and_seen_as_one_change(store):
     ]
     after = rules.read_if_changed(store, KINDS, {})
     assert after.versions[FILTER] == before.versions[FILTER] + 1
-    assert sorted(each["id"] for each in after.of_kind[FILTER] if each["description"] == "new") == ["a", "b"]
+    assert sorted(row["id"] for row in after.of_kind[FILTER] if row["description"] == "new") == ["a", "b"]
     assert rules.put_all(store, FILTER, []) == []
 
 
@@ -63,7 +63,7 @@ def test_rules_are_listed_by_priority_and_then_by_id(store):
     for name, priority in (("b", 2), ("a", 2), ("first", 1)):
         put(store, name, priority=priority)
     rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
-    assert [each["id"] for each in rules.listing(store, FILTER, RuleQuery()).data] == ["first", "a", "b"]
+    assert [row["id"] for row in rules.listing(store, FILTER, RuleQuery()).data] == ["first", "a", "b"]
     assert rules.listing(store, FILTER, RuleQuery(search="fir", type="drop", enabled=True)).total == 0
     assert rules.listing(store, FILTER, RuleQuery(search="fir", type="drop")).total == 1
 
@@ -72,8 +72,8 @@ def test_rules_with_the_default_priority_are_sorted_among_the_others(store):
     stored = rules.RuleStore(FILTER)
     for fields in ({"id": "usual"}, {"id": "first", "priority": 7}, {"id": "off", "priority": 8, "enabled": False}):
         stored.put(store, parse(FilterRule, rule("") | fields), "ann", None)
-    assert [each["id"] for each in stored.listing(store, RuleQuery()).data] == ["first", "off", "usual"]
-    assert [each["id"] for each in stored.listing(store, RuleQuery(enabled=True)).data] == ["first", "usual"]
+    assert [row["id"] for row in stored.listing(store, RuleQuery()).data] == ["first", "off", "usual"]
+    assert [row["id"] for row in stored.listing(store, RuleQuery(enabled=True)).data] == ["first", "usual"]
 
 
 def test_rules_of_an_earlier_release_are_listed_in_priority_order(store):
@@ -82,8 +82,8 @@ def test_rules_of_an_earlier_release_are_listed_in_priority_order(store):
     rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
     for _ in range(2):
         rules.add_default_order(store)
-        found = rules.listing(store, FILTER, RuleQuery()).data
-        assert [(each["id"], each["priority"], each["enabled"]) for each in found] == [
+        listed_rules = rules.listing(store, FILTER, RuleQuery()).data
+        assert [(row["id"], row["priority"], row["enabled"]) for row in listed_rules] == [
             ("first", 7, False),
             ("usual", 100, True),
         ]
@@ -93,12 +93,12 @@ def test_rules_of_an_earlier_release_are_listed_in_priority_order(store):
 def test_rules_are_reloaded_only_when_their_version_changes(store):
     assert rules.read_if_changed(store, KINDS, {FILTER: 0, table.KIND.name: 0}) is None
     put(store, "a")
-    found = rules.read_if_changed(store, KINDS, {})
-    assert found is not None
-    assert found.of_kind == {FILTER: [rule("a")], table.KIND.name: []}
-    assert rules.read_if_changed(store, KINDS, found.versions) is None
+    snapshot = rules.read_if_changed(store, KINDS, {})
+    assert snapshot is not None
+    assert snapshot.of_kind == {FILTER: [rule("a")], table.KIND.name: []}
+    assert rules.read_if_changed(store, KINDS, snapshot.versions) is None
     rules.delete(store, FILTER, "a")
-    again = rules.read_if_changed(store, KINDS, found.versions)
+    again = rules.read_if_changed(store, KINDS, snapshot.versions)
     assert again is not None
     assert again.of_kind[FILTER] == []
     refused = rules.put(store, RuleUpdate(FILTER, rule("a")), rev=7)
@@ -109,9 +109,9 @@ def test_rules_are_reloaded_only_when_their_version_changes(store):
 def test_rule_start_times_round_trip_through_the_database(store):
     start = datetime(2026, 5, 1, 22, tzinfo=UTC)
     put(store, "a", start=start)
-    found = rules.read_if_changed(store, KINDS, {})
-    assert found is not None
-    assert build_rule_set(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
+    snapshot = rules.read_if_changed(store, KINDS, {})
+    assert snapshot is not None
+    assert build_rule_set(KIND, snapshot.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
 
 
 def test_rule_counters_accumulate_and_are_deleted_with_the_rule(store):
@@ -132,16 +132,16 @@ def test_migrated_legacy_rules_keep_distinct_ids_and_their_order(store):
     store["filter_rules"].insert_many([{"_id": name, "priority": priority} for name, priority in old.items()])
     store[migrations.META].update_one({"_id": "schema"}, {"$set": {"version": 1}})
     migrations.ensure(store)
-    found = rules.listing(store, FILTER, RuleQuery()).data
-    assert [each["priority"] for each in found] == [0, 2, 7]
-    assert [each["id"][:4] for each in found] == ["a-b", "a-b-", "a-b-"]
+    listed_rules = rules.listing(store, FILTER, RuleQuery()).data
+    assert [row["priority"] for row in listed_rules] == [0, 2, 7]
+    assert [row["id"][:4] for row in listed_rules] == ["a-b", "a-b-", "a-b-"]
 
 
 @pytest.mark.parametrize("old", [{"b": 1.2, "a": 1.5}, {"b": 2e6, "a": 3e6}, {"z": 1, "é": 1}, {"b": None, "a": -1}])
 def test_migrated_rules_keep_their_order_when_their_priority_or_id_must_change(store, old):
     store["filter_rules"].insert_many([{"_id": name, "description": name, "priority": old[name]} for name in old])
     rules.migrate_filter_rules(store)
-    assert [each["description"] for each in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
+    assert [row["description"] for row in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
 
 
 @pytest.mark.parametrize("again", [False, True])
@@ -158,9 +158,13 @@ def test_legacy_filter_rules_behave_the_same_after_migration(store, again):
         rules.put(store, RuleUpdate(FILTER, rule("rest")))
     assert any("filter_rules" in change for change in migrations.ensure(store))
     assert store["filter_rules"].count_documents({}) == 3, "engines of that release still read them"
-    found = {each["id"]: rules.without_metadata(each) for each in rules.listing(store, FILTER, RuleQuery()).data}
-    assert {name: each["type"] for name, each in found.items()} == {"off": "drop", "keep-it": "break", "rest": "drop"}
-    made = build_rule_set(KIND, list(found.values()), {})
+    rules_by_id = {row["id"]: rules.without_metadata(row) for row in rules.listing(store, FILTER, RuleQuery()).data}
+    assert {name: stored_rule["type"] for name, stored_rule in rules_by_id.items()} == {
+        "off": "drop",
+        "keep-it": "break",
+        "rest": "drop",
+    }
+    made = build_rule_set(KIND, list(rules_by_id.values()), {})
     assert made.refused == ()
     assert [ready.rule.id for ready in made.rules] == ["keep-it", "rest"]
     assert [ready.rule.id for ready in made.matching({"connector": "c", "component": "web"}, 0.0)] == [
@@ -177,10 +181,13 @@ def test_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(sto
     rules.put(store, RuleUpdate("role", {"id": "odd", "rights": ["alarms:fly"]}))
     assert len(migrations.ensure(store)) == 3
     assert migrations.ensure(store) == []
-    assert [(each.kind, each.id) for each in rules.find_unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
-    found = rules.get(store, FILTER, "ahead")
-    assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is not valid")
-    assert rules.without_metadata(found) == rule("ahead", pattern=ahead)
+    assert [(unusable_rule.kind, unusable_rule.id) for unusable_rule in rules.find_unusable(store)] == [
+        (FILTER, "ahead"),
+        ("role", "odd"),
+    ]
+    stored_rule = rules.get(store, FILTER, "ahead")
+    assert stored_rule["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is not valid")
+    assert rules.without_metadata(stored_rule) == rule("ahead", pattern=ahead)
     assert "unusable" not in put(store, "ahead")
     store[rules.COLLECTION].update_one({"id": "odd"}, {"$set": {"rule.rights": ["alarms:act"]}})
     assert migrations.ensure(store) == ["role/odd works again"]

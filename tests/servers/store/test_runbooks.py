@@ -70,7 +70,9 @@ class Site(Clockwork):
 
     def pages(self):
         stored = self.db.notifications.find()
-        return [DEFAULT_RULE.message(each["_id"], json.loads(each["alert"])).text for each in stored]
+        return [
+            DEFAULT_RULE.message(notification["_id"], json.loads(notification["alert"])).text for notification in stored
+        ]
 
     def clear_and_count(self):
         self.check(0)
@@ -95,7 +97,7 @@ def test_a_repair_within_the_hold_pages_nobody_and_counts_as_a_saved_page(site):
     site.web.now = site.now
     [why] = site.web.data("GET", f"/alarms/{site.alarm()['_id']}/why")
     assert (why["problem_state"]["state"], why["problem_state"]["detail"]) == ("waiting", "Disk is full")
-    assert [each["t"] for each in why["next"]] == [site.run.hold_until]
+    assert [next_page["t"] for next_page in why["next"]] == [site.run.hold_until]
     assert site.clear_and_count() == [1, 1, 1]
     assert site.pages() == []
 
@@ -112,7 +114,7 @@ def test_the_page_after_a_repair_says_what_was_tried(site, result, seconds, text
     site.finish(result, "0 bytes freed")
     site.wait(seconds)
     [page] = site.pages()
-    assert all(each in page for each in (text, "0 bytes freed", "What to do: Disk is full"))
+    assert all(phrase in page for phrase in (text, "0 bytes freed", "What to do: Disk is full"))
     assert site.clear_and_count() == figures
 
 
@@ -178,7 +180,7 @@ def test_a_double_click_makes_one_run_and_starts_one_job(site):
     [site.run] = runs.find_active(site.db)
     site.finish("succeeded")
     assert site.web.call("POST", f"{path}/steps/2/start").status == 409
-    [entry] = [each for each in site.web.data("GET", "/audit?right=jobs:act", role="admin") if each["status"] == 200]
+    [entry] = [entry for entry in site.web.data("GET", "/audit?right=jobs:act", role="admin") if entry["status"] == 200]
     assert (entry["after"]["host"], entry["after"]["variables"]) == ("web", {"text": "{{ 6*7 }}"})
 
 
@@ -196,7 +198,7 @@ def test_nobody_approves_their_own_job_and_an_edit_voids_the_request(site, is_ed
 
 def test_a_start_needs_the_right_the_scope_and_a_live_runner(site):
     start = f"{site.begin_run()}/steps/2/start"
-    assert [site.web.call("POST", start, role=each).status for each in ("no-jobs", "db-team")] == [403, 404]
+    assert [site.web.call("POST", start, role=role).status for role in ("no-jobs", "db-team")] == [403, 404]
     assert site.web.call("POST", "/runs", {"alarm_id": site.alarm()["_id"], "runbook": "disk"}, "db-team").status == 404
     site.web.now += 30
     assert b"No runner is alive" in site.web.call("POST", start).data

@@ -50,7 +50,7 @@ class Site(PagingSite):
 
     def listed(self):
         page = safety_check.listing(self.db, safety_check.SafetyCheckQuery(), self.now)
-        return {each["name"]: each["reason"] for each in page.data}
+        return {entry["name"]: entry["reason"] for entry in page.data}
 
 
 @pytest.fixture
@@ -106,7 +106,7 @@ def test_a_scoped_user_sees_only_missed_pages_in_their_scope_and_no_summary(site
     web = Clocked(database, site.db, site.now)
     web.add_role("scoped", ["*:read"], ["web", "Canopsis"])
     page = web.call("GET", "/safety-check", role="scoped").json
-    assert ([each["name"] for each in page["data"]], page["total"], page["unmarked"]) == (["web"], 1, 1)
+    assert ([entry["name"] for entry in page["data"]], page["total"], page["unmarked"]) == (["web"], 1, 1)
     assert web.data("GET", "/notifications", role="scoped") == []
     assert len(web.data("GET", "/safety-check")) == 2
     database.close()
@@ -200,7 +200,7 @@ def test_a_corrupt_alarm_is_included_in_the_missed_page_summary(site, is_snoozed
 
     assert site.minutes(16) == [SUMMARY]
     reported = site.db[safety_check.COLLECTION].find({"reported_at": {"$gt": 0}})
-    assert {each["name"]: each["diagnosis"]["reason"] for each in reported} == {"web": "unseen", "db": "damaged"}
+    assert {entry["name"]: entry["diagnosis"]["reason"] for entry in reported} == {"web": "unseen", "db": "damaged"}
     assert site.skipped("notification") == [f"alarm {damaged_id}", "safety check entry broken"]
 
 

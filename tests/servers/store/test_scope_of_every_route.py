@@ -143,7 +143,7 @@ class Site(Clockwork):
         """Yield calls of the MCP tools that read, or of those that act, about each of these hosts."""
         alarm_ids = [self.alarm(host)["_id"] for host in hosts]
         values = {"alarm": [*hosts, *alarm_ids], "alarm_id": alarm_ids, "host": hosts, "message": ["m"], "minutes": [1]}
-        for tool in (each for each in TOOLS if each.is_read_only == read_only):
+        for tool in (tool for tool in TOOLS if tool.is_read_only == read_only):
             names = tool.describe()["inputSchema"]["required"]
             for chosen in itertools.product(*(values[name] for name in names)):
                 params = {"name": tool.name, "arguments": dict(zip(names, chosen, strict=True))}
@@ -155,18 +155,18 @@ class Site(Clockwork):
 
     def leaks(self, role: str, secrets: tuple[str, ...]) -> set[tuple[str, str]]:
         """Return each secret in a response, with its route. An error may repeat what the request said."""
-        found = set()
+        leaked_secrets = set()
         for request in self.reads():
             response = self.ask(request, role)
             assert response.status_code < 500, request
             is_error = response.json["result"]["isError"] if request.url == "/mcp" else response.status_code >= 400
             sent = request.url + json.dumps(request.body) if is_error else ""
-            found |= {
+            leaked_secrets |= {
                 (request.url, secret)
                 for secret in secrets
                 if secret in response.data.decode(errors="replace") and secret not in sent
             }
-        return found
+        return leaked_secrets
 
 
 def urls_of(path: str, ids: dict[str, list[str]]) -> Iterator[str]:
@@ -197,7 +197,7 @@ def test_no_response_has_addresses_without_the_right_to_read_contacts(site):
 def test_a_page_about_a_foreign_host_is_not_among_the_own_pages(site):
     for role, expected in (("admin", {"web-sw", f"{FOREIGN_HOST}-db/foreign-disk"}), ("scoped", {"web-sw"})):
         site.save("contact", "ann", to=["sms"], user=f"some-{role}")
-        assert {each["name"] for each in site.web.data("GET", "/me/pages", role=role)} == expected
+        assert {page["name"] for page in site.web.data("GET", "/me/pages", role=role)} == expected
 
 
 def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
@@ -242,7 +242,7 @@ def test_a_scoped_user_still_sees_their_own_grouped_alarms_and_the_delivery_outc
     wanted = {"entity_id": "component:web-sw", "receiver": "ann@pager.example"}
     path = f"/notifications/{site.db[notifications.COLLECTION].find_one(wanted)['_id']}"
     [shown] = site.web.data("GET", path, role="scoped")
-    assert [each["component"] for each in shown["alert"]["behind"]] == ["web1"]
+    assert [alarm["component"] for alarm in shown["alert"]["behind"]] == ["web1"]
     assert (shown["receiver"], shown["receipt"]) == ("a***@***", "250 queued for <a***@***>")
     assert site.web.call("GET", "/notifications?receiver=ann@pager.example", role="scoped").status == 403
     assert site.web.data("GET", "/notifications?receiver=sms", role="scoped")
@@ -252,7 +252,7 @@ def test_out_of_scope_items_are_hidden_even_if_the_database_query_returns_them(s
     everything = list(site.db[alarms.COLLECTION].find())
     monkeypatch.setattr("canopsis.store.alarms.api_reads.fetch", lambda *_: Page(len(everything), everything))
     listed = site.web.call("GET", "/alarms", role="scoped").json
-    assert ([each["component"] for each in listed["data"]], listed["total"]) == (["web-sw", "web1"], 2)
+    assert ([alarm["component"] for alarm in listed["data"]], listed["total"]) == (["web-sw", "web1"], 2)
 
 
 def test_a_user_with_a_scope_cannot_retry_the_bulk_action_of_another(site):

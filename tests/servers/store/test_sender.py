@@ -55,7 +55,10 @@ class Sending:
         self._numbers = itertools.count()
         kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings, "sms": SmsSettings}
         kinds["teams"] = WebhookSettings
-        made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
+        made = {
+            kind: Notifier(kind, "", settings_type, self._deliver, kind == "pager")
+            for kind, settings_type in kinds.items()
+        }
         monkeypatch.setattr(delivery, "notifier_of", made.__getitem__)
         # Only the test's clock advances, however slow the machine is.
         monkeypatch.setattr(delivery.SenderSnapshot, "age", 0.0)
@@ -101,9 +104,9 @@ class Sending:
         assert until(lambda: self.sender.is_idle, 60)
 
     def row(self, key: str) -> Document:
-        found = notifications.get(self.db, key)
-        assert found is not None
-        return found
+        notification = notifications.get(self.db, key)
+        assert notification is not None
+        return notification
 
     def listed(self, **asked: Any) -> list[Document]:
         return notifications.listing(self.db, NotificationQuery(**asked)).data
@@ -151,7 +154,7 @@ def test_delivery_uses_the_settings_of_the_receiver_and_the_template_of_the_rule
     (_, room, first), *_, (_, mail, _) = out.got
     assert (room.url, mail.to, mail.host) == ("http://room.test", ["ann@example.org"], "mx.test")
     assert first.link == "https://c.example.org/x/console?screen=alarms&item=a+b"
-    assert [each["alarm_id"] for each in out.listed(receiver="ann@example.org")] == ["d"]
+    assert [notification["alarm_id"] for notification in out.listed(receiver="ann@example.org")] == ["d"]
 
 
 @pytest.mark.parametrize("url", ["c.example.org", "https://c/?screen=alarms", "https://a:b@c", "http://a b"])
@@ -170,9 +173,9 @@ def test_a_failed_delivery_is_retried_up_to_the_attempt_limit(out, attempts, wai
     out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": attempts}})
     out.error = DeliveryError("503", again=True, after=after)
     out.after(waited)
-    found = out.row(key)
-    assert (found["state"], found["reason"]) == ("waiting" if pause else "failed", "503")
-    assert found.get("wake_at") == (pause and out.now + pause)
+    notification = out.row(key)
+    assert (notification["state"], notification["reason"]) == ("waiting" if pause else "failed", "503")
+    assert notification.get("wake_at") == (pause and out.now + pause)
 
 
 @pytest.mark.parametrize(
@@ -420,9 +423,11 @@ def test_a_batch_leaves_out_the_messages_that_another_sender_has_claimed(out):
     rows = notifications.only_pending(out.db, [Lane("receiver", name) for name in "xyz"])
     notifications.claim_one(out.db, keys[0], NOW + 14)
     claimed = [notifications.ClaimedNotification.of(row) for row in notifications.claim_rows(out.db, rows, NOW + 15)]
-    assert [each.id for each in claimed] == keys[1:]
+    assert [notification.id for notification in claimed] == keys[1:]
     notifications.claim_one(out.db, keys[1], NOW + 30)
-    assert notifications.mark_sent(out.db, [notifications.Delivery(each, "ok") for each in claimed]) == {keys[2]}
+    assert notifications.mark_sent(
+        out.db, [notifications.Delivery(notification, "ok") for notification in claimed]
+    ) == {keys[2]}
     assert [out.row(key)["state"] for key in keys] == ["waiting", "waiting", "sent"]
 
 
@@ -454,12 +459,15 @@ def test_messages_beyond_the_rate_limit_are_combined_into_one_digest(out):
     keys = [out.put("a", "resolve"), out.put("c", state=1), out.put("d", rule="bad")]
     assert out.after(1) == ["CRITICAL d (+1 warning, 1 resolved)"]
     digest = out.last
-    assert [each.notification_id for each in digest.folded] == keys
+    assert [line.notification_id for line in digest.folded] == keys
     assert digest.details == ["3 alarms:", "- CRITICAL d", "- WARNING c", "- Resolved: a"]
     assert (digest.alert["alarm_id"], digest.link) == ("a", f"http://c/console?screen=notifications&digest={digest.id}")
     assert out.row(digest.id).items() >= {"state": "sent", "folded": 3, "subject": digest.subject}.items()
-    found = {(each["_id"], each["state"], each["subject"]) for each in out.listed(digest=digest.id)}
-    assert found == {(each.notification_id, "folded", each.subject) for each in digest.folded}
+    rows = {
+        (notification["_id"], notification["state"], notification["subject"])
+        for notification in out.listed(digest=digest.id)
+    }
+    assert rows == {(line.notification_id, "folded", line.subject) for line in digest.folded}
     assert notifications.count_waiting(out.db) == 0
 
 
@@ -473,7 +481,7 @@ def test_the_rate_limit_holds_across_senders(out, notifier):
         out.restart()
     times = [at for at, *_ in out.got]
     assert min(later - first for first, later in zip(times, times[3:], strict=False)) >= 60
-    told = [[line.notification_id for line in each.folded] or [each.id] for *_, each in out.got]
+    told = [[line.notification_id for line in message.folded] or [message.id] for *_, message in out.got]
     assert [key for some in told for key in some] == keys
     assert (len(told) == len(keys)) == (notifier == "pager")
 
@@ -553,8 +561,8 @@ def test_messages_queued_during_an_outage_are_sent_as_one_digest(out):
     out.receiver(per_minute=5)
     out.error = UNAVAILABLE
     for number in range(8):
-        for each in "abc":
-            out.put(f"{each}{number}")
+        for prefix in "abc":
+            out.put(f"{prefix}{number}")
         out.after(61)
     out.error = None
     assert [subject[:13] for subject in out.after(61)[1:]] == ["CRITICAL 23 x"]
@@ -668,7 +676,7 @@ def test_a_queued_digest_is_not_sent_to_a_receiver_that_has_become_a_pager(out):
     out.error = None
     out.receiver(notifier="pager")
     assert out.after(60) == []
-    assert [each["folded"] for each in out.listed(state="failed")] == [2]
+    assert [notification["folded"] for notification in out.listed(state="failed")] == [2]
 
 
 def test_a_digest_is_split_at_its_maximum_size(out, monkeypatch):

@@ -41,20 +41,20 @@ def test_imported_names_apply_to_the_next_trap(site):
     send(site, f"{ACME}.0.1", {})
     save(site, converted(site, "mib", SMI, MIB).json["data"][0]["items"])
     send(site, f"{ACME}.0.1", {f"{ACME}.1.1.2.7": "rear"})
-    patterns = {each["message"]: each["_id"] for each in site.web.data("GET", "/unmatched-messages")}
+    patterns = {row["message"]: row["_id"] for row in site.web.data("GET", "/unmatched-messages")}
     assert patterns.keys() == {f"{ACME}.0.1", "fanFailed"}
-    [found] = site.web.data("GET", f"/unmatched-messages/{patterns['fanFailed']}")
-    assert (found["example"]["vars"], found["example"]["index"]) == ({"fanName": "rear"}, "7")
+    [details] = site.web.data("GET", f"/unmatched-messages/{patterns['fanFailed']}")
+    assert (details["example"]["vars"], details["example"]["index"]) == ({"fanName": "rear"}, "7")
 
 
 def test_an_oversized_mib_import_warns_and_still_yields_a_usable_oid_name_table(site):
     variables = (f"{'v' * 120}{number} OBJECT-TYPE ::= {{ products 7 {number} }}\n" for number in range(55_000))
     big = f"BIG-MIB DEFINITIONS ::= BEGIN\n{''.join(variables)}END"
-    [found] = converted(site, "mib", big, SMI, MIB).json["data"]
-    assert ["too large to be applied" in problem for problem in found["problems"]] == [True]
-    site.web.data("POST", "/config/apply", {"items": found["items"]}, "admin")
+    [conversion] = converted(site, "mib", big, SMI, MIB).json["data"]
+    assert ["too large to be applied" in problem for problem in conversion["problems"]] == [True]
+    site.web.data("POST", "/config/apply", {"items": conversion["items"]}, "admin")
     send(site, f"{ACME}.0.1", {})
-    assert [each["message"] for each in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]
+    assert [row["message"] for row in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]
 
 
 def test_imported_oid_names_do_not_change_the_alarms_of_standard_traps(site):

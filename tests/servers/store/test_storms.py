@@ -50,15 +50,15 @@ class Site(Clockwork):
 
     def lines(self) -> dict[str, int]:
         """Return the active top-level alarms, each with the number of alarms grouped under it."""
-        found = self.db[alarms.COLLECTION].find({"open": True, "state": {"$gt": 0}, "cause": None})
-        names = (("/".join(filter(None, (each["component"], each["resource"]))), each) for each in found)
-        return {name: (each["followers"] or {}).get("alarms", 0) for name, each in names}
+        leaders = self.db[alarms.COLLECTION].find({"open": True, "state": {"$gt": 0}, "cause": None})
+        names = (("/".join(filter(None, (alarm["component"], alarm["resource"]))), alarm) for alarm in leaders)
+        return {name: (alarm["followers"] or {}).get("alarms", 0) for name, alarm in names}
 
     def messages(self) -> list[str]:
         """Deliver the messages since the last call, and return the receiver and the webhook's subject of each."""
         rows = list(self.db[notifications.COLLECTION].find(sort=[("order", 1)]))
         fresh, self._read = rows[self._read :], len(rows)
-        self.last = [USUAL.message(each["_id"], msgspec.json.decode(each["alert"])) for each in fresh]
+        self.last = [USUAL.message(row["_id"], msgspec.json.decode(row["alert"])) for row in fresh]
         delivered = {"$set": {"state": "sent"}, "$unset": {"wake_at": True}}
         self.db[notifications.COLLECTION].update_many({"state": "waiting"}, delivered)
         subjects = (message.webhook_subject for message in self.last)
@@ -247,7 +247,7 @@ def test_the_recipient_of_a_manually_sent_alarm_gets_its_resolution_without_a_ru
     site.check(0)
     site.wait(60)
     site.messages()
-    assert [each.happened for each in site.last] == [("opened",), ("comment",), ("statedec",), ("resolve",)]
+    assert [message.happened for message in site.last] == [("opened",), ("comment",), ("statedec",), ("resolve",)]
 
 
 def test_a_lost_regroup_event_is_sent_again(site):
@@ -375,7 +375,7 @@ def test_an_acknowledgement_does_not_cover_followers_whose_events_were_still_que
     outage.checks(2, on_each_host("http"), timestamp=failed_at)
     outage.run(6)
     outage.messages()
-    assert [each.context.occasion for each in outage.last] == ["new_followers"]
+    assert [message.context.occasion for message in outage.last] == ["new_followers"]
 
 
 def test_the_page_about_a_growing_group_waits_until_its_size_is_stored(outage):
@@ -413,7 +413,7 @@ def test_a_change_in_a_group_does_not_overtake_its_queued_followers(outage, monk
     outage.checks(0, [recovers])
     outage.beat("dispatcher")
     unread, _ = change_feed.read_oldest(outage.db, change_feed.NOTICES, AlarmChange, 1000)
-    assert [each.state for each in unread] == [2] * 120 + [0]
+    assert [change.state for change in unread] == [2] * 120 + [0]
 
 
 def test_a_problem_is_paged_although_a_rule_is_saved_before_every_beat(site):

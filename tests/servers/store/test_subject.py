@@ -41,7 +41,7 @@ def find(store):
     def found(view, scope=None):
         lists = (alarms.listing, alarms.AlarmQuery), (events.listing, events.EventQuery)
         pages = [listing(store, read_object(kind, view, NOW, within=scope)) for listing, kind in lists]
-        return tuple("".join(sorted(each["_id"] for each in page.data)) for page in pages)
+        return tuple("".join(sorted(document["_id"] for document in page.data)) for page in pages)
 
     return found
 

@@ -48,9 +48,9 @@ def site(mongodb, store):
 def test_an_accepted_parent_suggestion_groups_the_next_failure_and_is_not_repeated(site):
     for _ in range(7):
         site.fail("sw1", "web1", seconds=HOUR)
-    [found] = site.found()["suggestions"]
-    assert (found["kind"], found["replay"]["silenced"]) == ("parent", 7)
-    site.accept(found)
+    [proposal] = site.found()["suggestions"]
+    assert (proposal["kind"], proposal["replay"]["silenced"]) == ("parent", 7)
+    site.accept(proposal)
     site.fail("sw1", "web1", seconds=HOUR)
     assert site.alarm("web1")["cause"]["name"] == "sw1"
     assert [suggestion["kind"] for suggestion in site.found()["suggestions"]] == []
@@ -62,15 +62,17 @@ def test_a_delay_suggestion_counts_saved_pages_and_its_rejection_is_remembered(s
     sent = {"created": datetime.fromtimestamp(site.now, UTC), "alarm_id": site.alarm("web1/load")["_id"]}
     messages = [("sent", "opened"), ("sent", "escalation"), ("sent", "resolve"), ("failed", "opened")]
     site.db[notifications.COLLECTION].insert_many(sent | {"state": x, "happened": [y]} for x, y in messages)
-    [found] = site.found()["suggestions"]
-    assert (found["evidence"]["seconds"], found["replay"]["pages_saved"]) == (120, 2)
+    [suggestion] = site.found()["suggestions"]
+    assert (suggestion["evidence"]["seconds"], suggestion["replay"]["pages_saved"]) == (120, 2)
 
-    site.web.data("PUT", f"/suggestions/{found['id']}/rejection")
+    site.web.data("PUT", f"/suggestions/{suggestion['id']}/rejection")
     site.fail("web1/load", seconds=60)
     assert site.found()["suggestions"] == []
-    assert [each["rejected"]["author"] for each in site.found()["rejected"]] == ["some-operator"]
+    assert [rejected_suggestion["rejected"]["author"] for rejected_suggestion in site.found()["rejected"]] == [
+        "some-operator"
+    ]
 
-    site.accept(found)
+    site.accept(suggestion)
     site.fail("web1/load", seconds=60)
     body = {"kind": "delay-rule", "rule": {"pattern": {"connector": "icinga"}, "problem_delay": "2m"}}
     assert site.found()["rejected"] == []

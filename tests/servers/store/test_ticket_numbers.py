@@ -41,7 +41,7 @@ def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
     effects = ticket_numbers.events_for_new_tickets(NOW, StoreContext(db, NOW), FailedItems())
     for update in () if dies else effects.afterwards.get(COLLECTION, ()):
         db[COLLECTION].update_many(update.where, update.change)
-    return [json.loads(each.body) for each in effects.publish]
+    return [json.loads(published_message.body) for published_message in effects.publish]
 
 
 def test_the_ticket_number_event_is_republished_until_the_broker_confirms_it(store, hook):
@@ -58,7 +58,7 @@ def test_the_ticket_number_event_is_republished_until_the_broker_confirms_it(sto
 def test_tickets_of_two_receivers_are_recorded_and_closed_independently(store, hook):
     for name in ("desk", "network"):
         send(store, hook, PROBLEM, name)
-    assert len({each["event_id"] for each in beat(store)}) == 2
+    assert len({event["event_id"] for event in beat(store)}) == 2
     send(store, hook, LAST, "network")
     assert [ticket.end for ticket in hook.tickets] == ["", "closed"]
 

@@ -45,8 +45,8 @@ def marked(site):
 def test_the_unnotified_filter_selects_the_same_alarms_in_lists_streams_and_bulk_actions(store, parameters, expected):
     query = read_object(alarms.AlarmQuery, parameters, 0.0)
     names = {document["_id"]: document["component"] for document in store.alarms.find()}
-    assert {each["component"] for each in alarms.listing(store, query).data} == expected
-    assert {each["component"] for each in filter(alarms.compile_matcher(query), store.alarms.find())} == expected
+    assert {alarm["component"] for alarm in alarms.listing(store, query).data} == expected
+    assert {alarm["component"] for alarm in filter(alarms.compile_matcher(query), store.alarms.find())} == expected
     assert {names[matching_id] for matching_id in alarms.matching_ids(store, query, 10)} == expected
 
 

@@ -159,9 +159,9 @@ def test_the_explanation_reports_unmatched_rules_and_why_a_resolved_alarm_notifi
     assert "maintenance window work applies, until 01:00:00" in text
     site.check(0, "db")
     site.wait(600)
-    found = site.why("db").json["data"][0]
-    assert (found["open"], found["matching"], found["unmatched"]) == (False, ["ops"], [])
-    assert [(each["reason"], each["detail"]) for each in found["held"]] == [("maintenance", "work")]
+    explanation = site.why("db").json["data"][0]
+    assert (explanation["open"], explanation["matching"], explanation["unmatched"]) == (False, ["ops"], [])
+    assert [(finding["reason"], finding["detail"]) for finding in explanation["held"]] == [("maintenance", "work")]
     assert run("why", "db")[1].startswith("RESOLVED db")
     code, text = run("why", "nothing/here")
     assert (code, "no alarm 'nothing/here'" in text, "HOST/SERVICE" in text) == (1, True, True)
@@ -186,17 +186,22 @@ def test_the_explanation_shows_who_was_notified_through_the_root_cause_within_th
     assert "(in 14m59s)  about its cause sw: escalation to chat" in text
     assert "behind sw: the parent sw is down" in text
     assert "net@example.org" not in text
-    assert [each["reason"] for each in site.why("web").json["data"][0]["next"]] == ["gap", "told"]
-    assert [each["reason"] for each in site.why("sw").json["data"][0]["next"]] == ["gap", "told"]
+    assert [finding["reason"] for finding in site.why("web").json["data"][0]["next"]] == ["gap", "told"]
+    assert [finding["reason"] for finding in site.why("sw").json["data"][0]["next"]] == ["gap", "told"]
 
     response = site.why("web", "shop")
-    (found,) = response.json["data"]
-    assert (found["withheld"], found["messages"], found["next"], found["unmatched"]) == (["cause", "rules"], [], [], [])
-    assert [each["reason"] for each in found["held"]] == ["folded"]
-    assert (b"chat" in response.data, len(found["events"])) == (False, 2)
+    (explanation,) = response.json["data"]
+    assert (explanation["withheld"], explanation["messages"], explanation["next"], explanation["unmatched"]) == (
+        ["cause", "rules"],
+        [],
+        [],
+        [],
+    )
+    assert [finding["reason"] for finding in explanation["held"]] == ["folded"]
+    assert (b"chat" in response.data, len(explanation["events"])) == (False, 2)
     assert site.why("sw", "shop").status == 404
-    (found,) = site.why("web", "narrow").json["data"]
-    assert (found["withheld"], found["events"]) == (["events", "rules"], [])
+    (explanation,) = site.why("web", "narrow").json["data"]
+    assert (explanation["withheld"], explanation["events"]) == (["events", "rules"], [])
 
 
 @pytest.fixture
@@ -220,7 +225,7 @@ def problems(site):
 @pytest.mark.usefixtures("problems")
 def test_the_problem_state_filter_agrees_with_each_alarms_notification_explanation(site):
     def list_hosts(query, role="reader"):
-        return sorted(each["component"] for each in site.web.data("GET", f"/alarms?{query}", role=role))
+        return sorted(alarm["component"] for alarm in site.web.data("GET", f"/alarms?{query}", role=role))
 
     expected = {"paged": ["sw", "web1"], "waiting": ["web2"], "muted": ["acked"], "not_notified": ["warning"]}
     for state, hosts in expected.items():
@@ -236,7 +241,7 @@ def test_the_problem_state_filter_agrees_with_each_alarms_notification_explanati
     first = site.web.call("GET", "/alarms?problem_state=paged&sort=component&limit=1").json
     assert (first["total"], first["data"][0]["component"]) == (2, "sw")
     assert list_hosts(f"problem_state=paged&sort=component&after={first['next']}") == ["web1"]
-    assert [each["value"] for each in site.web.data("GET", "/alarm-groups?problem_state=muted")] == ["acked"]
+    assert [group["value"] for group in site.web.data("GET", "/alarm-groups?problem_state=muted")] == ["acked"]
 
 
 @pytest.mark.usefixtures("problems")
@@ -256,8 +261,8 @@ def test_a_long_notification_history_keeps_its_first_and_last_entries(store):
     alert = {"alarm_id": "a", "entity_id": "x"}
     rows = [notifications.build_insert("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
     store[notifications.COLLECTION].insert_many([row.document for row in rows])
-    found, is_cut = about_alarm.deliveries(store, "a")
-    assert ([each.t - START for each in found], is_cut) == ([*range(25), *range(175, 200)], True)
+    deliveries, is_cut = about_alarm.deliveries(store, "a")
+    assert ([delivery.t - START for delivery in deliveries], is_cut) == ([*range(25), *range(175, 200)], True)
 
 
 def test_a_dry_run_shows_every_stage_now_or_at_another_time(site, run, tmp_path):

@@ -72,7 +72,7 @@ def test_a_new_digest_leaves_out_the_page_of_a_resolved_alarm(out):
     for host in ("db", "mail"):
         out.put(host, to="first")
     decide(out)
-    assert [each.alarm_id for each in out.last.folded] == ["db", "mail"]
+    assert [follower.alarm_id for follower in out.last.folded] == ["db", "mail"]
 
 
 def test_the_page_is_sent_after_ten_seconds_if_the_withdrawal_cannot_be_stored(out):

@@ -221,7 +221,7 @@ def test_a_killed_server_loses_nothing_that_was_written(killable_mongodb, killab
         with opened(killable_mongodb.settings()) as db:
             mine = db.client[killable_store.name]
             while not stop.is_set():
-                batch: list[Operation] = [Insert({"_id": each}) for each in range(number, number + 100)]
+                batch: list[Operation] = [Insert({"_id": event_id}) for event_id in range(number, number + 100)]
                 try:
                     apply(mine, {"events": batch})
                 except StoreError as error:
@@ -244,8 +244,8 @@ def test_a_killed_server_loses_nothing_that_was_written(killable_mongodb, killab
     finally:
         stop.set()
         thread.join()
-    found = {document["_id"] for document in killable_store.events.find({}, {"_id": 1})}
-    assert set(written) <= found
+    stored_ids = {document["_id"] for document in killable_store.events.find({}, {"_id": 1})}
+    assert set(written) <= stored_ids
 
 
 @pytest.mark.long
@@ -260,7 +260,7 @@ def test_guarded_writes_stay_atomic_when_the_server_is_killed(killable_mongodb, 
             mine = db.client[killable_store.name]
             while not stop.is_set():
                 try:
-                    changes = {"alarms": [Guarded(each, {"$inc": {"n": 1}}) for each in both]}
+                    changes = {"alarms": [Guarded(alarm_id, {"$inc": {"n": 1}}) for alarm_id in both]}
                     apply_guarded(mine, changes, MINE)
                 except StoreError as error:
                     failures.append(str(error))
@@ -280,9 +280,9 @@ def test_guarded_writes_stay_atomic_when_the_server_is_killed(killable_mongodb, 
     finally:
         stop.set()
         thread.join()
-    found = list(killable_store.alarms.find())
-    assert [each["rev"] for each in found] == [each["n"] + 1 for each in found]
-    assert found[0]["n"] == found[1]["n"]
+    documents = list(killable_store.alarms.find())
+    assert [document["rev"] for document in documents] == [document["n"] + 1 for document in documents]
+    assert documents[0]["n"] == documents[1]["n"]
 
 
 @pytest.mark.long

@@ -199,8 +199,8 @@ def test_nothing_confirmed_is_lost_when_the_broker_is_killed(killable_broker):
                 publisher = ConfirmingPublisher(connection)
                 while not stop.is_set():
                     batch = range(number, number + 200)
-                    for each in batch:
-                        publisher.send("", queue, b"%d" % each)
+                    for message_number in batch:
+                        publisher.send("", queue, b"%d" % message_number)
                     publisher.flush(10.0)
                     confirmed.extend(batch)
                     number += 200

@@ -88,20 +88,20 @@ def test_an_intake_queue_has_a_single_active_consumer(link, number):
     second.add(queue.name)
 
     def send(begin: int, end: int):
-        for each in range(begin, end):
-            publisher.send(exchange, key.replace("#", "a.b.check.resource.c.r"), b"%d" % each)
+        for sequence in range(begin, end):
+            publisher.send(exchange, key.replace("#", "a.b.check.resource.c.r"), b"%d" % sequence)
         publisher.flush()
 
     send(0, 20)
     got: list[bytes] = []
-    eventually(lambda: got.extend(each.body for each in first.gather(100, 0.2)) or len(got) == 20)
-    assert got == [b"%d" % each for each in range(20)]
+    eventually(lambda: got.extend(message.body for message in first.gather(100, 0.2)) or len(got) == 20)
+    assert got == [b"%d" % number for number in range(20)]
     assert second.gather(100, 0.5) == [], "the second stands by"
     links[0].drop()  # disconnects with all messages unacknowledged
     send(20, 30)
     came: list[Delivery] = []
     eventually(lambda: came.extend(second.gather(100, 0.2)) or len(came) == 30)
-    assert [each.body for each in came] == [b"%d" % each for each in range(30)]
+    assert [message.body for message in came] == [b"%d" % number for number in range(30)]
     second.ack(came)
 
 
@@ -112,8 +112,8 @@ def test_two_consumers_can_read_the_dead_letter_queue_at_once(link):
     publisher, first, second = ConfirmingPublisher(link()), Consumer(link()), Consumer(link())
     first.add("Engine_dead_letters")
     second.add("Engine_dead_letters")
-    for each in range(20):
-        publisher.send("canopsis.dead", "a", b"%d" % each)
+    for number in range(20):
+        publisher.send("canopsis.dead", "a", b"%d" % number)
     publisher.flush()
     one, other = first.gather(100, 5), second.gather(100, 5)
     assert one
@@ -126,7 +126,7 @@ def test_two_consumers_can_read_the_dead_letter_queue_at_once(link):
 @pytest.mark.own_server("rabbitmq")
 def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, link):
     """Follows docs/upgrade.md while a source keeps publishing."""
-    older, (queue,) = link(), [each for each in SITE.queues if each.name == "Engine_collectdgw"]
+    older, (queue,) = link(), [candidate for candidate in SITE.queues if candidate.name == "Engine_collectdgw"]
     channel = older.channel()
     channel.queue_delete(queue.name)
     channel.queue_declare(queue.name, durable=True, auto_delete=False, arguments={"x-queue-type": "quorum"})
@@ -151,7 +151,7 @@ def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, li
     consumer, came = Consumer(link()), []
     consumer.add(queue.name)
     eventually(lambda: came.extend(consumer.gather(10, 0.2)) or came)
-    assert [each.body for each in came] == [b"while it was renewed"]
+    assert [message.body for message in came] == [b"while it was renewed"]
     consumer.ack(came)
     arguments = rabbitmq.ctl("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "arguments")
     (ours,) = [line for line in arguments.splitlines() if line.startswith("Engine_collectdgw")]

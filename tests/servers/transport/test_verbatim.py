@@ -18,9 +18,9 @@ ODD = struct.pack(">HI", 0x3000, len(TABLE)) + TABLE + b"\x02"
 
 
 def taken(settings, queue):
-    found = []
-    assert verbatim.take(settings, queue, found.extend) == len(found)
-    return found
+    messages = []
+    assert verbatim.take(settings, queue, messages.extend) == len(messages)
+    return messages
 
 
 def test_messages_spooled_to_disk_are_republished_intact_and_in_order(rabbitmq, engine, tmp_path):
@@ -32,9 +32,13 @@ def test_messages_spooled_to_disk_are_republished_intact_and_in_order(rabbitmq, 
     for batch in Spool(tmp_path).drain():
         verbatim.put(settings, batch.queue, batch.messages)
 
-    found = taken(settings, new)
-    assert [(each.routing_key, each.body) for each in found] == [(f"key.é.{n}", body) for n, body in enumerate(bodies)]
-    assert all(b"\x02\xff\xfeS" in each.properties and b"T" + b"\xff" * 8 in each.properties for each in found)
+    messages = taken(settings, new)
+    assert [(message.routing_key, message.body) for message in messages] == [
+        (f"key.é.{n}", body) for n, body in enumerate(bodies)
+    ]
+    assert all(
+        b"\x02\xff\xfeS" in message.properties and b"T" + b"\xff" * 8 in message.properties for message in messages
+    )
     assert (taken(settings, old), list(tmp_path.iterdir())) == ([], [])
 
 
@@ -47,7 +51,7 @@ def test_messages_that_cannot_be_spooled_stay_in_their_queue(rabbitmq, engine):
 
     with pytest.raises(RuntimeError):
         verbatim.take(settings, queue, full)
-    assert [each.body for each in taken(settings, queue)] == [b"one"]
+    assert [message.body for message in taken(settings, queue)] == [b"one"]
 
 
 def test_a_spooled_batch_stays_on_disk_if_publishing_fails(rabbitmq, tmp_path):

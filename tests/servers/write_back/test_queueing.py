@@ -16,7 +16,7 @@ def _rule(site):
 
 
 def queued(site):
-    return [each.happened[0] for each in site.take()]
+    return [message.happened[0] for message in site.take()]
 
 
 def at(site, seconds):
@@ -24,7 +24,7 @@ def at(site, seconds):
 
 
 def downtimes(site):
-    return [each.alert[WINDOW] for each in site.take()]
+    return [message.alert[WINDOW] for message in site.take()]
 
 
 def test_an_acknowledgement_and_its_removal_are_each_queued_once_for_write_back(site):
@@ -89,8 +89,8 @@ def test_a_changed_or_deleted_window_is_sent_again(site):
     site.save(WINDOW, "work", hosts=["web"], **times)
     site.save(WINDOW, "work", entities=["component:web"], **times)
     site.delete(WINDOW, "work")
-    found = [(len(downtime["entities"]), downtime["hosts"]) for downtime in downtimes(site)]
-    assert found == [(2, ["web"]), (1, []), (0, [])]
+    coverage = [(len(downtime["entities"]), downtime["hosts"]) for downtime in downtimes(site)]
+    assert coverage == [(2, ["web"]), (1, []), (0, [])]
 
 
 def test_a_downtime_that_came_from_a_tool_is_not_sent_back(site):

@@ -188,12 +188,12 @@ def test_the_gateway_reads_zabbix_without_echoing_written_back_actions(site, mon
         messages = spooled()
         assert len(messages) == count
         web.now = time.time()
-        web.data("POST", "/sources/gateway/gw1", [each for each in messages if each not in forwarded])
+        web.data("POST", "/sources/gateway/gw1", [message for message in messages if message not in forwarded])
         forwarded[:] = messages
         return site.alarm(SERVICE)
 
     def spooled():
-        return [each for each in gateway.spooled() if each["kind"] == "zabbix"]
+        return [message for message in gateway.spooled() if message["kind"] == "zabbix"]
 
     database = MongoDatabase(replace(mongodb.settings(), database=site.db.name))
     with closing(database), real_zabbix(tmp_path) as zabbix:
@@ -224,7 +224,7 @@ def test_the_gateway_reads_zabbix_without_echoing_written_back_actions(site, mon
             zabbix.result(value)
         with gateway:
             assert forward(6)["state"] == 0
-        assert [each["event"]["value"] for each in forwarded[3:]] == [0, 1, 0]
+        assert [message["event"]["value"] for message in forwarded[3:]] == [0, 1, 0]
         assert 0 < int(forwarded[4]["event"]["clock"]) <= int(forwarded[5]["event"]["clock"])
 
 

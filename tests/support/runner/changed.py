@@ -70,10 +70,12 @@ def _nearest_tests(module, graph, test_files):
     while True:
         importers = _with_importers(graph, modules, within="tests")
         fixtures = [name.removesuffix("conftest").replace(".", "/") + "*" for name in importers if _is_conftest(name)]
-        found = {test for test in test_files if _module_of(test) in importers} | _matching(test_files, fixtures)
+        affected_tests = {test for test in test_files if _module_of(test) in importers} | _matching(
+            test_files, fixtures
+        )
         wider = modules.union(*map(graph.find_modules_that_directly_import, modules))
-        if found:
-            return found
+        if affected_tests:
+            return affected_tests
         if wider == modules:
             return set(test_files)  # Nothing imports it, so it is a program that any test may start.
         modules = wider
@@ -85,13 +87,13 @@ def _is_conftest(module):
 
 def _with_importers(graph, modules, *, within):
     """Return ``modules``, and the modules of the package ``within`` that import them directly or through each other."""
-    found, pending = set(modules), list(modules)
+    affected_modules, pending = set(modules), list(modules)
     while pending:
-        importers = graph.find_modules_that_directly_import(pending.pop()) - found
+        importers = graph.find_modules_that_directly_import(pending.pop()) - affected_modules
         inside = {name for name in importers if name == within or name.startswith(f"{within}.")}
-        found |= inside
+        affected_modules |= inside
         pending += inside
-    return found
+    return affected_modules
 
 
 def _tests_of_feature(path, test_files):

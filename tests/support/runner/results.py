@@ -47,7 +47,7 @@ class Results:
         }
         for stage, outcome in sum_by_stage(parts).items():
             terminalreporter.write_sep("-", f"{stage}: {outcome['result']}, {outcome['seconds']} s; the slowest")
-            slowest = [each for each in self.seconds_by_test.most_common() if stage_of(each[0]) == stage]
+            slowest = [timing for timing in self.seconds_by_test.most_common() if stage_of(timing[0]) == stage]
             for nodeid, seconds in slowest[:3]:
                 terminalreporter.write_line(f"{seconds:8.2f}  {nodeid}")
 

@@ -92,11 +92,11 @@ class FakeBroker:
     @property
     def events(self) -> list[dict[str, Any]]:
         """The events of all messages, in order."""
-        found: list[dict[str, Any]] = []
+        published_events: list[dict[str, Any]] = []
         for message in self.published:
             decoded = msgspec.json.decode(message.body)
-            found += decoded if isinstance(decoded, list) else [decoded]
-        return found
+            published_events += decoded if isinstance(decoded, list) else [decoded]
+        return published_events
 
 
 @dataclass
@@ -212,13 +212,13 @@ class FakeDatabase:
         return self.documents.get(letter_id)
 
     def _steps_before(self, alarm_id: str, newest: str, most: int) -> tuple[list[Document], str] | None:
-        found: list[Document] = []
-        while newest and len(found) < most:
+        steps: list[Document] = []
+        while newest and len(steps) < most:
             segment = self.segments.get(newest)
             if segment is None or segment["alarm_id"] != alarm_id:
                 return None
-            found, newest = segment["steps"] + found, segment["older"]
-        return found, newest
+            steps, newest = segment["steps"] + steps, segment["older"]
+        return steps, newest
 
     def _holder(self, sha256: str) -> User | None:
         holders = (user for user in self.users.values() if any(key.sha256 == sha256 for key in user.authkeys))
@@ -228,7 +228,11 @@ class FakeDatabase:
         self.sessions[token_sha256] = {"user": user, **facts}
 
     def _end_all(self, user: str | None, but: str = "") -> int:
-        ended = [each for each, found in self.sessions.items() if user in (None, found["user"]) and each != but]
+        ended = [
+            session_id
+            for session_id, session in self.sessions.items()
+            if user in (None, session["user"]) and session_id != but
+        ]
         for token in ended:
             del self.sessions[token]
         return len(ended)
@@ -314,12 +318,14 @@ class Api:
     def _schema_violations(self, rule: str, method: str, answer: Response) -> list[str]:
         [path] = {endpoint.shown_path for endpoint in self.endpoints if endpoint.path == rule}
         documented = self.document["paths"][path].get(method.lower(), {"responses": {}})["responses"]
-        found = documented.get(str(answer.status_code))
-        if found is None or ("content" in found) is not bool(answer.data):
+        response_spec = documented.get(str(answer.status_code))
+        if response_spec is None or ("content" in response_spec) is not bool(answer.data):
             return [f"{method} {rule} answers {answer.status_code}: not documented"]
         if not answer.data or answer.content_encoding:
             return []
-        content = {answer.mimetype: found["content"].get("*/*", {"schema": {"not": {}}})} | found["content"]
+        content = {answer.mimetype: response_spec["content"].get("*/*", {"schema": {"not": {}}})} | response_spec[
+            "content"
+        ]
         schema = content[answer.mimetype]["schema"]
         encoding = "latin-1" if answer.mimetype == "image/png" else "utf-8"
         body = answer.json if answer.is_json else answer.data.decode(encoding)
@@ -357,7 +363,7 @@ def alarm(**facts: Any) -> Document:
 
 def event(**facts: Any) -> dict[str, Any]:
     """Return a valid check of ``resource:web1/disk``. A value of None removes the key."""
-    found = {
+    fields = {
         "connector": "shell",
         "connector_name": "test",
         "event_type": "check",
@@ -367,4 +373,4 @@ def event(**facts: Any) -> dict[str, Any]:
         "state": 2,
         "output": "full",
     } | facts
-    return {name: value for name, value in found.items() if value is not None}
+    return {name: value for name, value in fields.items() if value is not None}

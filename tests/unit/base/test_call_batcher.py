@@ -45,10 +45,10 @@ class Server:
         with ThreadPoolExecutor(len(wanted)) as pool:
             first = pool.submit(self.sharing.do, wanted[0])
             assert self.begun.wait(10)
-            rest = [pool.submit(self.sharing.do, each) for each in wanted[1:]]
+            rest = [pool.submit(self.sharing.do, number) for number in wanted[1:]]
             assert wait.until(lambda: self.sharing.waiting >= len(rest), 10)
             self.enough.set()
-            errors = [each.exception(10) for each in (first, *rest)]
+            errors = [future.exception(10) for future in (first, *rest)]
         return [None if error is None else type(error) for error in errors]
 
 
@@ -80,9 +80,9 @@ def test_error_in_one_call_does_not_affect_the_others():
 
 def test_batch_failure_reaches_all_its_callers_and_later_batches_run():
     server = Server()
-    found = server.together(1, 13, 3)
-    assert found[0] is None
-    assert sorted(map(str, found[1:])) == sorted(map(str, (ZeroDivisionError, TransportError)))
+    error_types = server.together(1, 13, 3)
+    assert error_types[0] is None
+    assert sorted(map(str, error_types[1:])) == sorted(map(str, (ZeroDivisionError, TransportError)))
     server.sharing.do(5)
     assert server.turns[-1] == [5]
 

@@ -11,7 +11,7 @@ from canopsis.core.text import LANGUAGES
 from canopsis.notifiers.phones import twiml
 
 
-@pytest.mark.parametrize("language", [each for each in LANGUAGES if each != "en"])
+@pytest.mark.parametrize("language", [language for language in LANGUAGES if language != "en"])
 @pytest.mark.parametrize(
     "module", [ack_link_texts, status_page_texts, major_incident_texts, incident_texts, report_texts, twiml]
 )

@@ -57,12 +57,12 @@ def mix(name: str, all_bodies: list[load.Body]) -> load.Mix:
 
 
 def events(flow: Iterator[tuple[str, bytes]], count: int) -> list[Any]:
-    found = []
+    decoded_events = []
     for key, body in islice(flow, count):
         event = normalise(decode(body)[0], 4e9)
         assert routing_key(event) == key
-        found.append(event)
-    return found
+        decoded_events.append(event)
+    return decoded_events
 
 
 def test_load_has_20000_distinct_entities(all_bodies):
@@ -78,9 +78,9 @@ def test_each_generated_event_carries_two_metrics(all_bodies):
 
 
 def test_warm_up_touches_every_entity_and_opens_the_repeating_alarms(all_bodies):
-    found = events(load.warm_up(mix("normal", all_bodies)), load.ENTITIES)
-    assert len({event.entity_id for event in found}) == load.ENTITIES
-    assert sum(event.state != 0 for event in found) == load.REPEATING
+    warm_up_events = events(load.warm_up(mix("normal", all_bodies)), load.ENTITIES)
+    assert len({event.entity_id for event in warm_up_events}) == load.ENTITIES
+    assert sum(event.state != 0 for event in warm_up_events) == load.REPEATING
 
 
 def test_normal_mix_is_90_percent_ok_9_repeats_and_1_changes(all_bodies):

@@ -111,7 +111,7 @@ def _verb_list(verbs: list[str], all_verbs: Iterable[str]) -> str:
 
 def _arguments(parser: argparse.ArgumentParser) -> list[argparse.Action]:
     """Return the arguments that --help shows, the positional ones first."""
-    shown = (each for each in parser._actions if each.dest != "help" and each.help != argparse.SUPPRESS)
+    shown = (action for action in parser._actions if action.dest != "help" and action.help != argparse.SUPPRESS)
     return sorted(shown, key=lambda action: bool(action.option_strings))
 
 

@@ -21,9 +21,9 @@ from tests.unit.cli.cli_fakes import Asked, FakeApi
 
 @pytest.fixture
 def prefix(tmp_path, monkeypatch):
-    found = make_prefix(tmp_path / "site")
-    monkeypatch.setenv("CANOPSIS_PREFIX", str(found.path))
-    return found
+    site_prefix = make_prefix(tmp_path / "site")
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(site_prefix.path))
+    return site_prefix
 
 
 @pytest.fixture
@@ -57,7 +57,7 @@ def trail(monkeypatch):
     kept: list[Entry] = []
 
     def conclude(_db: object, entry_id: str, status: int, reason: str, facts: Mapping[str, Any]):
-        [entry] = [each for each in kept if each.id == entry_id]
+        [entry] = [candidate for candidate in kept if candidate.id == entry_id]
         entry.status, entry.reason = status, reason
         entry.before, entry.after = facts.get("before"), facts.get("after")
 

@@ -125,7 +125,7 @@ class TestUser:
         monkeypatch.setattr(sessions, "end", lambda _db, name: ended.append(name) or 2)
         assert user.main(["logout", "bob"]) == 0
         assert (ended, capsys.readouterr().out) == (["bob"], "bob: changed\n")
-        assert [(each.right, each.path) for each in trail] == [("sessions:delete", "/api/v1/users/bob")]
+        assert [(entry.right, entry.path) for entry in trail] == [("sessions:delete", "/api/v1/users/bob")]
 
     def test_disable_enable_and_delete_report_whether_the_user_changed(self, database, capsys):
         database["bob"] = User(name="bob")
@@ -174,8 +174,8 @@ class TestUser:
         for argv in (["ensure", "bob", *files], ["ensure", "bob", *files], ["disable", "bob"], ["delete", "bob"]):
             assert user.main(argv) == 0
         assert database == {}
-        assert [each.right for each in trail] == ["users:create", "users:update", "users:delete"]
-        assert {(each.user, each.via, each.status) for each in trail} == {("ops", "command", 200)}
+        assert [entry.right for entry in trail] == ["users:create", "users:update", "users:delete"]
+        assert {(entry.user, entry.via, entry.status) for entry in trail} == {("ops", "command", 200)}
         assert (trail[1].before["enabled"], trail[1].after["enabled"]) == (True, False)
         assert not any(text in str(trail) for text in (KEY, digest(KEY), "argon2"))
 

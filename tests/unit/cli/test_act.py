@@ -27,8 +27,8 @@ def done(api, monkeypatch):
 def posted(api: FakeApi) -> dict[str, Any]:
     (asked,) = [asked for asked in api.asked if asked.method == "POST"]
     assert asked.path == "/api/v1/alarms/actions"
-    found: dict[str, Any] = asked.json
-    return found
+    body: dict[str, Any] = asked.json
+    return body
 
 
 def test_alarms_can_be_selected_by_id(done, capsys):
@@ -38,9 +38,9 @@ def test_alarms_can_be_selected_by_id(done, capsys):
 
 
 def test_snooze_accepts_a_display_name_and_a_duration_with_a_unit(done):
-    found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": ALARM_ID}]}).encode())
+    response = ApiResponse(200, "OK", json.dumps({"data": [{"_id": ALARM_ID}]}).encode())
     others = done.respond
-    done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)
+    done.respond = lambda asked: response if "K7QX" in asked.path else others(asked)
     assert act.main(["snooze", "k7qx-27ab", "--duration", "4h"]) == 0
     assert done.asked[0].path == "/api/v1/alarms/K7QX-27AB"
     assert posted(done) == {"action": "snooze", "parameters": {"duration": 14_400}, "alarm_ids": [ALARM_ID]}

@@ -43,7 +43,7 @@ def test_unnotified_alarms_are_filtered_and_marked_in_the_status_column(api, cap
 
 
 def test_group_counts_from_the_api_are_printed_as_a_table(api, capsys):
-    groups = [{"value": each, "count": 5, "state": 2, "unhandled": 1} for each in ("paris", None)]
+    groups = [{"value": value, "count": 5, "state": 2, "unhandled": 1} for value in ("paris", None)]
     api.answer(groups, total=3)
     assert alarms.main(["infos.rack row:b 2", "--group-by", "infos.site"]) == 0
     [asked] = api.asked

@@ -63,7 +63,7 @@ def test_role_file_needs_no_kind_field(api, capsys, tmp_path):
     made = {"kind": "role", "id": "web-team", "action": "create"}
     api.answer([{"changes": [made], "unchanged": 0, "spared": 0, "fingerprint": "f", "applied": True}])
     assert role.main(["apply", str(file)]) == 0
-    assert [(each["kind"], each["id"]) for each in api.asked[0].json["items"]] == [("role", "web-team")]
+    assert [(document["kind"], document["id"]) for document in api.asked[0].json["items"]] == [("role", "web-team")]
     api.answer([{"id": "web-team", "rights": ["*:read"], "perimeter": ["web*"]}])
     assert role.main(["list"]) == 0
     assert capsys.readouterr().out.splitlines()[-1].split() == ["web-team", "*:read", "web*"]

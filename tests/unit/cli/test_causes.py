@@ -62,6 +62,6 @@ def test_lead_command_promotes_a_grouped_alarm_to_cause(api, monkeypatch):
     monkeypatch.delenv("SUDO_USER", raising=False)
     api.answer([{"alarm_id": "f"}])
     assert act.main(["lead", ALARM_ID, "--message", "a loop"]) == 0
-    assert [(each.path, each.json) for each in api.asked] == [
+    assert [(request.path, request.json) for request in api.asked] == [
         (f"/api/v1/alarms/{ALARM_ID}/lead", {"message": "a loop"})
     ]

@@ -46,10 +46,10 @@ def test_an_export_is_escaped_only_on_a_terminal(is_terminal, expected, capsys, 
 def test_commands_never_write_directly_to_stdout_or_stderr():
     direct_output = ("print", "sys.stdout.write", "sys.stdout.buffer.write", "sys.stderr.write")
     shared = Path(common.__file__)
-    found = [
+    violations = [
         f"{path.name}:{node.lineno}"
         for path in set(shared.parent.rglob("*.py")) - {shared}
         for node in ast.walk(ast.parse(path.read_text()))
         if isinstance(node, ast.Call) and ast.unparse(node.func) in direct_output
     ]
-    assert found == [], "use say, murmur or write_export of canopsis/cli/common.py"
+    assert violations == [], "use say, murmur or write_export of canopsis/cli/common.py"

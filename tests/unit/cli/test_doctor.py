@@ -28,19 +28,19 @@ NAMES = ("collectd", "engine-worker", "mongodb", "rabbitmq-server", "webserver")
 @pytest.fixture
 def host(api, monkeypatch):
     """A healthy host, which each test then breaks."""
-    found = SimpleNamespace(states=dict.fromkeys(NAMES, "RUNNING"), free=10**11)
-    states = lambda _prefix: [ProgramState(n, s, "", s == "RUNNING") for n, s in found.states.items()]  # noqa: E731 - a fake
+    fake_host = SimpleNamespace(states=dict.fromkeys(NAMES, "RUNNING"), free=10**11)
+    states = lambda _prefix: [ProgramState(n, s, "", s == "RUNNING") for n, s in fake_host.states.items()]  # noqa: E731 - a fake
     monkeypatch.setattr(services, "status", states)
-    monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: fake_host)
     monkeypatch.setattr(checks, "_database", lambda *_account: None)
     monkeypatch.setattr(checks, "_broker", lambda *_account: None)
     monkeypatch.setattr(checks, "_has_unfinished_restore", lambda _prefix: False)
     monkeypatch.setattr(deliveries, "problems", lambda _prefix: [])
     monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
-    found.cluster_status = Mock(return_value={"partitions": {}})
-    monkeypatch.setattr(rabbitmqctl, "cluster_status", found.cluster_status)
+    fake_host.cluster_status = Mock(return_value={"partitions": {}})
+    monkeypatch.setattr(rabbitmqctl, "cluster_status", fake_host.cluster_status)
     api.answer([SITE])
-    return found
+    return fake_host
 
 
 def set_api_problems(api, *problems):
@@ -89,16 +89,16 @@ def test_minor_local_fault_is_not_treated_as_the_cause_of_an_outage(api, host, c
     set_api_problems(
         api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart")
     )
-    found = [(finding["severity"], finding["command"]) for finding in findings(capsys, 3)]
-    assert found == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
+    advice = [(finding["severity"], finding["command"]) for finding in findings(capsys, 3)]
+    assert advice == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
 
 
 def test_full_disk_and_invalid_config_are_listed_first_and_once(prefix, host, capsys):
     prefix.log.mkdir(parents=True)
     host.free, host.states["webserver"] = 0, "BACKOFF"
     change(prefix, "client.conf", "[api]", "[api]\ntimeout = soon")
-    found = [finding["where"] for finding in findings(capsys, 1)]
-    assert found == [f"the disk of {prefix.log}", "etc/client.conf [api] timeout", "webserver"]
+    locations = [finding["where"] for finding in findings(capsys, 1)]
+    assert locations == [f"the disk of {prefix.log}", "etc/client.conf [api] timeout", "webserver"]
 
 
 @pytest.mark.usefixtures("host")

@@ -30,14 +30,14 @@ SITE = {"servers": [], "engines": [], "queues": [{"name": "a", "messages": 7}, {
 @pytest.fixture
 def disk(prefix, api, monkeypatch, tmp_path):
     """The host's only disk. Memory usage is constant, and the API accepts every request."""
-    found = SimpleNamespace(free=100 * GB)
+    usage = SimpleNamespace(free=100 * GB)
     prefix.log.mkdir(parents=True)
-    monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: usage)
     (tmp_path / "meminfo").write_text("MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:  550 kB\n")
     monkeypatch.setattr(gauges, "MEMINFO", tmp_path / "meminfo")
     monkeypatch.setattr(gauges, "CGROUP", tmp_path)
     api.answer([SITE])
-    return found
+    return usage
 
 
 def fill(prefix, disk, now):
@@ -53,7 +53,7 @@ def events(api):
 
 @pytest.mark.usefixtures("disk")
 def test_disk_memory_and_queue_headroom_are_measured(prefix):
-    assert [(each.kind, each.name, each.room) for each in gauges.read(prefix, SITE)] == [
+    assert [(gauge.kind, gauge.name, gauge.room) for gauge in gauges.read(prefix, SITE)] == [
         ("disk", "var/log", 99.5 * GB),
         ("memory", "", 500 * 1024),
         ("queue", "", 99_993),
@@ -108,7 +108,7 @@ def test_measuring_continues_during_an_api_outage_and_the_alarm_is_cleared_after
     api.refuse(503, "away")
     with pytest.raises(SiteError, match="503"):
         watch.record(prefix, NOW + HOUR)
-    newest = {each.kind: each.hours[:2] for each in history.load(prefix).series}
+    newest = {series.kind: series.hours[:2] for series in history.load(prefix).series}
     assert (newest["disk"][0], newest["queue"]) == (disk.free - GB // 2, [None, 99_993])
     api.respond = working
     watch.record(prefix, NOW + 2 * HOUR)
@@ -133,9 +133,11 @@ def test_a_host_takes_forecasts_from_the_api_for_other_hosts_but_not_for_itself(
         {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
         for host in ("elsewhere", socket.gethostname())
     ]
-    assert [each.host for each in watch.current_forecasts(prefix, {"forecasts": reported}, NOW) if each.left] == [
-        "elsewhere"
-    ]
+    assert [
+        host_forecast.host
+        for host_forecast in watch.current_forecasts(prefix, {"forecasts": reported}, NOW)
+        if host_forecast.left
+    ] == ["elsewhere"]
 
 
 @pytest.mark.usefixtures("disk")
@@ -144,12 +146,14 @@ def test_recording_survives_corrupt_history_and_a_clock_set_back(prefix):
     history.path_of(prefix).write_text('{"at": 17')
     watch.record(prefix, NOW)
     watch.record(prefix, NOW - DAY)
-    assert [len(each.hours) <= 264 and each.hours[0] is not None for each in history.load(prefix).series] == [True] * 3
+    assert [len(series.hours) <= 264 and series.hours[0] is not None for series in history.load(prefix).series] == [
+        True
+    ] * 3
 
 
 def certificate(name, issuer, days):
     key, now = ed25519.Ed25519PrivateKey.generate(), datetime.fromtimestamp(NOW, UTC)
-    names = [x509.Name.from_rfc4514_string(f"CN={each}") for each in (issuer, name)]
+    names = [x509.Name.from_rfc4514_string(f"CN={common_name}") for common_name in (issuer, name)]
     made = x509.CertificateBuilder(*names, key.public_key(), 1, now - timedelta(99), now + timedelta(days))
     return made.sign(key, None).public_bytes(serialization.Encoding.PEM).decode()
 
@@ -159,8 +163,8 @@ def test_certificate_expiry_is_forecast_when_tls_is_enabled(prefix):
     write(prefix, "ssl/ca.pem", certificate("other", "other", -5) + certificate("root", "root", 400))
     assert list(certificates.limits(prefix, NOW)) == []
     change(prefix, "client.conf", "[api]", f"[api]\nca_file = {prefix.etc('ssl/ca.pem')}")
-    found = [(limit.name, limit.left / DAY) for limit in certificates.limits(prefix, NOW)]
-    assert found == [("etc/ssl/host.pem", 9), ("etc/ssl/ca.pem", 400)]
+    days_left = [(limit.name, limit.left / DAY) for limit in certificates.limits(prefix, NOW)]
+    assert days_left == [("etc/ssl/host.pem", 9), ("etc/ssl/ca.pem", 400)]
     assert next(certificates.limits(prefix, NOW + 10 * DAY)).left == 0
 
 

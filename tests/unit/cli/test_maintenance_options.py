@@ -37,8 +37,8 @@ def window(*argv):
     ],
 )
 def test_time_options_set_the_start_and_stop_of_the_window(options, start, stop):
-    found = window("web1", *options)
-    assert (found.get("start"), found.get("stop"), found["timezone"]) == (start, stop, "Europe/Paris")
+    document = window("web1", *options)
+    assert (document.get("start"), document.get("stop"), document["timezone"]) == (start, stop, "Europe/Paris")
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_time_options_set_the_start_and_stop_of_the_window(options, start, stop)
         (("web1", "--for", "1h", "--from", "01/05/2026"), "--from"),
         (("web1", "--for", "1h", "--from", "someday"), "--from"),
         (("web1", "--for", "1h", "--repeat", "often"), "--repeat"),
-        *((("--for", "1h", "--where", each), "--where") for each in ("site:paris", "team:a -x", "acked:no", " ")),
+        *((("--for", "1h", "--where", query), "--where") for query in ("site:paris", "team:a -x", "acked:no", " ")),
     ],
 )
 def test_missing_or_ambiguous_options_are_rejected(argv, field):

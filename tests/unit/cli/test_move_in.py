@@ -80,7 +80,7 @@ class Imported:
 
     def steps(self, rule_id: str) -> list[tuple[str, list[str]]]:
         rule = self.items["notification-rule"][rule_id]
-        return [(each.after, each.to) for each in (rule, *rule.escalate)]
+        return [(step.after, step.to) for step in (rule, *rule.escalate)]
 
 
 @pytest.fixture
@@ -167,7 +167,7 @@ def pagerduty(layers, shifts, overrides=()) -> dict[str, Any]:
         {"escalation_delay_in_minutes": 10, "targets": [{"type": "schedule_reference", "id": "S"}]},
         {
             "escalation_delay_in_minutes": 30,
-            "targets": [{"type": "user_reference", "id": each} for each in ("cy", "X")],
+            "targets": [{"type": "user_reference", "id": user_id} for user_id in ("cy", "X")],
         },
     ]
     policy = {"name": "Main", "teams": [{"id": "T"}], "num_loops": 2, "escalation_rules": rules}
@@ -185,7 +185,7 @@ def test_pagerduty_account_is_imported_across_pages_and_rate_limits(service, run
     service.failures = [503, 429]
     result = run("pagerduty", pagerduty([layer()], WITH_OVERRIDE, [OVERRIDE]))
     assert service.tokens == {"Token token=s3cret"}
-    assert [each.to for each in result.items["contact"].values()] == [
+    assert [contact.to for contact in result.items["contact"].values()] == [
         ["ann@home.example"],
         ["bob@example.org"],
         ["cy@example.org"],
@@ -383,7 +383,8 @@ def test_opsgenie_account_is_imported_with_delays_between_steps(service, run):
 def test_an_imported_weekday_rotation_keeps_the_on_call_order_of_opsgenie(run, weekend_counts, on_second_monday):
     weekdays = [number for number in range(100) if number % 7 < 5]
     shifts = [
-        (USERS[(each if weekend_counts else turn) % 3], day(each), day(each + 1)) for turn, each in enumerate(weekdays)
+        (USERS[(day_number if weekend_counts else turn) % 3], day(day_number), day(day_number + 1))
+        for turn, day_number in enumerate(weekdays)
     ]
     hours = {"startDay": "monday", "startHour": 9, "startMin": 0, "endDay": "saturday", "endHour": 9, "endMin": 0}
     restriction = {"type": "weekday-and-time-of-day", "restrictions": [hours]}
@@ -396,7 +397,7 @@ def test_an_imported_weekday_rotation_keeps_the_on_call_order_of_opsgenie(run, w
 
 
 def test_daily_hours_may_cross_midnight(run):
-    shifts = [(USERS[each // 7 % 3], day(each + 0.5), day(each + 1)) for each in range(100)]
+    shifts = [(USERS[day_number // 7 % 3], day(day_number + 0.5), day(day_number + 1)) for day_number in range(100)]
     restriction = {"type": "time-of-day", "restriction": {"startHour": 21, "startMin": 0, "endHour": 9, "endMin": 0}}
     result = run("opsgenie", opsgenie({"type": "weekly", "timeRestriction": restriction}, shifts))
     assert (result.first_on_call("2027-10-04T08:00"), result.first_on_call("2027-10-04T12:00")) == (["ann"], [])
@@ -428,7 +429,9 @@ def grafana(rolling_users, shifts) -> dict[str, Any]:
         "escalation_policies/": [step | {"escalation_chain_id": "C"} for step in steps],
     }
     return {
-        f"/api/v1/{path}": [{"results": [each], "next": None if each is items[-1] else "unused"} for each in items]
+        f"/api/v1/{path}": [
+            {"results": [record], "next": None if record is items[-1] else "unused"} for record in items
+        ]
         for path, items in lists.items()
     }
 

@@ -60,10 +60,10 @@ def test_discrepancy_is_reported_and_exits_with_1(fake, capsys):
     fake.spoil = doubled
     assert prove.main([*SMALL, "--yes", "--json"]) == 1
     done = capsys.readouterr()
-    found = json.loads(done.out)
-    assert found["proved"] is False
-    assert found["rounds"][0]["differences"]["doubled"] == 4
-    assert "is there 1 times too often" in found["wrong"][0]
+    report = json.loads(done.out)
+    assert report["proved"] is False
+    assert report["rounds"][0]["differences"]["doubled"] == 4
+    assert "is there 1 times too often" in report["wrong"][0]
     assert "what is wrong:" in done.err
 
 
@@ -138,9 +138,9 @@ def test_invalid_numeric_options_exit_with_2(arguments, capsys):
 
 def test_every_url_uses_the_configured_api_key(prefix):
     (own,) = prove.settings_of(prefix, [])
-    found = prove.settings_of(prefix, ["http://h1:1/", "http://h2:2"])
-    assert [each.urls for each in found] == [("http://h1:1",), ("http://h2:2",)]
-    assert {each.authkey for each in found} == {own.authkey}
+    api_settings = prove.settings_of(prefix, ["http://h1:1/", "http://h2:2"])
+    assert [settings.urls for settings in api_settings] == [("http://h1:1",), ("http://h2:2",)]
+    assert {settings.authkey for settings in api_settings} == {own.authkey}
 
 
 def test_delays_are_read_from_the_engine_chain_config(prefix):

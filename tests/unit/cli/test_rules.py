@@ -46,7 +46,9 @@ def applied(*changes: dict[str, str]) -> ApiResponse:
 
 def accept_all(asked: Asked) -> ApiResponse:
     """Accept every submitted item."""
-    return applied(*({"kind": each["kind"], "id": each["id"], "action": "create"} for each in asked.json["items"]))
+    return applied(
+        *({"kind": document["kind"], "id": document["id"], "action": "create"} for document in asked.json["items"])
+    )
 
 
 @pytest.fixture
@@ -176,7 +178,7 @@ def test_try_prints_the_effect_of_each_rule(api, capsys, file, tmp_path):
     assert rules.main(["try", str(file), "--event", str(events), "--stored", "e9", "--alone"]) == 0
     sent = api.asked[0].json
     assert (api.asked[0].path, sent["event_ids"], sent["alone"]) == ("/api/v1/event-filters/try", ["e9"], True)
-    assert [each["id"] for each in sent["rules"] + sent["tables"]] == ["r", "listed", "hosts"]
+    assert [document["id"] for document in sent["rules"] + sent["tables"]] == ["r", "listed", "hosts"]
     assert [event["component"] for event in sent["events"]] == ["web", "db"]
     printed = capsys.readouterr().out.splitlines()
     assert printed == [

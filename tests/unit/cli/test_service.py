@@ -49,7 +49,7 @@ class FakeHost:
 
     def status(self, _prefix: object, name: str | None = None) -> list[ProgramState]:
         names = [name] if name else sorted(HOST)
-        return [state(each, "RUNNING" if each in self.running else "STOPPED") for each in names]
+        return [state(name, "RUNNING" if name in self.running else "STOPPED") for name in names]
 
     def _act(self, name: str, *, up: bool) -> ProgramOutcome:
         if name in self.broken:
@@ -122,7 +122,7 @@ class TestService:
         assert len(capsys.readouterr().out.splitlines()) == 1 + len(HOST)
         assert service.main(["--status-all", "--json"]) == code
         printed: list[dict[str, Any]] = json.loads(capsys.readouterr().out)
-        assert {each["program"]: each["ok"] for each in printed} == {name: name in running for name in HOST}
+        assert {row["program"]: row["ok"] for row in printed} == {name: name in running for name in HOST}
 
 
 class TestHypcontrol:
@@ -210,7 +210,7 @@ class TestHypcontrol:
     def test_hypcontrol_status_can_be_printed_as_json(self, host, capsys):
         self.without_engines(host)
         assert hypcontrol.main(["status", "--json"]) == 1
-        assert [each["state"] for each in json.loads(capsys.readouterr().out)] == ["STOPPED"] * 4
+        assert [row["state"] for row in json.loads(capsys.readouterr().out)] == ["STOPPED"] * 4
 
     def test_service_without_a_program_file_is_rejected(self, host, capsys):
         write(Prefix.find(), "hypcontrol.conf", "[backend]\nservices=mongod\n")

@@ -152,11 +152,11 @@ PROGRAMS = [state(name) for name in ("collectd", "engine-worker", "mongodb", "ra
 
 @pytest.fixture
 def programs(prefix, monkeypatch):
-    found = list(PROGRAMS)
+    program_states = list(PROGRAMS)
     assert prefix.path.is_dir()
-    monkeypatch.setattr(services, "status", lambda _prefix: found)
+    monkeypatch.setattr(services, "status", lambda _prefix: program_states)
     monkeypatch.setattr(rabbitmqctl, "cluster_status", lambda _prefix, **_options: {"partitions": {}})
-    return found
+    return program_states
 
 
 class TestStatus:

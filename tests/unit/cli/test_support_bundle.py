@@ -72,20 +72,20 @@ def make(prefix, api, monkeypatch, tmp_path):
         write(prefix, "../var/log/engines/worker.log", log)
         assert support_bundle.main([str(tmp_path / "b.tar.gz")]) == 0
         with tarfile.open(tmp_path / "b.tar.gz") as archive:
-            return {each.name.partition("/")[2]: archive.extractfile(each).read().decode() for each in archive}
+            return {member.name.partition("/")[2]: archive.extractfile(member).read().decode() for member in archive}
 
     return run
 
 
 def test_bundle_contains_no_secret_in_any_encoding(make, tmp_path):
     forms = [f for s in ALL for f in (s, quote(s, safe=""), json.dumps(s)[1:-1], b64encode(s.encode()).decode())]
-    found = make("".join(f"before {form} after, at chat.example\n" for form in forms))
-    assert [(name, form) for name, text in found.items() for form in forms if form in text] == []
-    assert found["var/log/engines/worker.log"].count("before ******** after, at chat.example\n") == len(forms)
-    assert json.loads(found["doctor.json"])["state"] == "down"
-    assert json.loads(found["configuration.json"])["amqp.conf"]["engines"]["userid"]["value"] == "engines"
-    assert {"status.json", "versions.json", "host.json", "database.json", "etc/collectd.conf"} <= found.keys()
-    assert "missing.txt" not in found
+    contents = make("".join(f"before {form} after, at chat.example\n" for form in forms))
+    assert [(name, form) for name, text in contents.items() for form in forms if form in text] == []
+    assert contents["var/log/engines/worker.log"].count("before ******** after, at chat.example\n") == len(forms)
+    assert json.loads(contents["doctor.json"])["state"] == "down"
+    assert json.loads(contents["configuration.json"])["amqp.conf"]["engines"]["userid"]["value"] == "engines"
+    assert {"status.json", "versions.json", "host.json", "database.json", "etc/collectd.conf"} <= contents.keys()
+    assert "missing.txt" not in contents
     assert stat.S_IMODE((tmp_path / "b.tar.gz").stat().st_mode) == 0o600
 
 
@@ -106,11 +106,11 @@ def test_likely_secrets_are_masked_when_the_database_is_unavailable(make, monkey
         raise StoreError("it is away")
 
     monkeypatch.setattr(rules, "read_if_changed", away)
-    found = make("\n".join((*UNKNOWN, "no API at http://web1:8082/api/v1/status", "")))
-    log = found["var/log/engines/worker.log"]
+    contents = make("\n".join((*UNKNOWN, "no API at http://web1:8082/api/v1/status", "")))
+    log = contents["var/log/engines/worker.log"]
     assert "Unkn0wn" not in log
     assert all(kept in log for kept in ("chat.example", "IDHACK", "http://web1:8082/api/v1/status"))
-    assert "it is away" in found["missing.txt"]
+    assert "it is away" in contents["missing.txt"]
     assert "missing: database.json" in capsys.readouterr().out
 
 
@@ -122,8 +122,8 @@ def test_content_of_an_unparsable_config_file_is_excluded(make, prefix):
 def test_bundle_has_complete_trailing_log_lines_and_skips_symlinks(make, prefix):
     prefix.log.mkdir(parents=True)
     (prefix.log / "link.log").symlink_to(prefix.etc("amqp.conf"))
-    found = make("x" * bundle.LOG_BYTES + "\nlast\nhalf a li")
-    assert [(name, text) for name, text in found.items() if name.endswith(".log")] == [
+    contents = make("x" * bundle.LOG_BYTES + "\nlast\nhalf a li")
+    assert [(name, text) for name, text in contents.items() if name.endswith(".log")] == [
         ("var/log/engines/worker.log", "last\n")
     ]
 

@@ -38,8 +38,8 @@ def test_an_abnormal_exit_gives_the_unknown_state(code, output, note):
 
 def test_the_state_for_a_broken_plugin_can_be_set_to_critical():
     for code in ("exit 5", "kill -9 $$"):
-        found = plugin_runner.run(["sh", "-c", f"echo x; {code}"], 30.0, broken=2)
-        assert (found.state, bool(found.note)) == (2, True)
+        check_result = plugin_runner.run(["sh", "-c", f"echo x; {code}"], 30.0, broken=2)
+        assert (check_result.state, bool(check_result.note)) == (2, True)
     assert plugin_runner.run(["sh", "-c", "echo x; exit 1"], 30.0, broken=2).state == 1
 
 

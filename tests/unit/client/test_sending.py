@@ -186,7 +186,7 @@ class TestAway:
 
 @given(st.lists(st.integers()), st.integers(1, 7))
 def test_chunks_splits_items_in_order_into_groups_of_the_given_size(items, size):
-    found = list(chunks(items, size))
-    assert [item for chunk in found for item in chunk] == items
-    assert all(len(chunk) == size for chunk in found[:-1])
-    assert all(found)
+    batches = list(chunks(items, size))
+    assert [item for chunk in batches for item in chunk] == items
+    assert all(len(chunk) == size for chunk in batches[:-1])
+    assert all(batches)

@@ -87,15 +87,15 @@ GRAPHS = st.dictionaries(NAMES, st.lists(NAMES, unique=True, max_size=4), min_si
 
 @given(GRAPHS)
 def test_cycle_is_reported_if_and_only_if_one_exists(graph):
-    inner = {name: [each for each in following if each in graph] for name, following in graph.items()}
+    inner = {name: [successor for successor in following if successor in graph] for name, following in graph.items()}
     try:
         tuple(TopologicalSorter(inner).static_order())
         has_circle = False
     except CycleError:
         has_circle = True
-    found = [text for text in texts(inner) if "in a circle: " in text]
-    assert bool(found) == has_circle
-    for text in found:
+    cycle_messages = [text for text in texts(inner) if "in a circle: " in text]
+    assert bool(cycle_messages) == has_circle
+    for text in cycle_messages:
         path = text.split("in a circle: ")[1].split(";")[0].split(" -> ")
         assert path[0] == path[-1]
         assert all(b in graph[a] for a, b in itertools.pairwise(path))
@@ -103,5 +103,5 @@ def test_cycle_is_reported_if_and_only_if_one_exists(graph):
 
 @given(GRAPHS)
 def test_every_missing_next_engine_is_reported(graph):
-    missing = sum(1 for following in graph.values() for each in following if each not in graph)
+    missing = sum(1 for following in graph.values() for successor in following if successor not in graph)
     assert sum("does not exist" in text for text in texts(graph)) == missing

@@ -25,8 +25,8 @@ def test_service_inherits_unset_facts_from_its_host():
 
 
 def test_entity_exposes_the_same_pattern_fields_as_its_alarm():
-    found = subject_of("resource:a%2Fb/disk", OWN, ["connector:icinga/p1"])
-    assert found.items() >= {"component": "a/b", "resource": "disk", "connector_name": ["p1"], "team": "net"}.items()
+    subject = subject_of("resource:a%2Fb/disk", OWN, ["connector:icinga/p1"])
+    assert subject.items() >= {"component": "a/b", "resource": "disk", "connector_name": ["p1"], "team": "net"}.items()
     assert subject_of("connector:icinga/p1", UNKNOWN)["connector"] == ["icinga"]
 
 
@@ -56,12 +56,16 @@ def test_fact_update_is_merged_into_the_entity():
 )
 def test_invalid_fact_is_rejected_by_name(fields, field):
     update = extract_fact_update(fields, OWN, ())
-    assert ([each.partition(":")[0] for each in update.refused], update.infos, update.fields) == ([field], {}, {})
+    assert ([rejection.partition(":")[0] for rejection in update.refused], update.infos, update.fields) == (
+        [field],
+        {},
+        {},
+    )
 
 
 def test_an_entity_has_a_bounded_number_of_infos():
     update = extract_fact_update(
-        {"infos": {f"n{each}": each for each in range(facts.MAX_INFOS)} | {"site": "lyon"}}, OWN, ()
+        {"infos": {f"n{number}": number for number in range(facts.MAX_INFOS)} | {"site": "lyon"}}, OWN, ()
     )
     assert (len(update.added_to(OWN).infos), len(update.refused), update.infos["site"]) == (facts.MAX_INFOS, 2, "lyon")
 

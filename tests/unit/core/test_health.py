@@ -20,13 +20,13 @@ GOOD = HealthFacts((DATABASE, BROKER), (CLEANER, WORKER), CHAIN, QUEUES, (1, 1))
 
 def problems_with(**changes: object) -> list[tuple[str, str, str]]:
     """Return the severity, location and text of each problem after changing some facts of a healthy site."""
-    found = health.problems(replace(GOOD, **changes))
-    return [(problem.severity, problem.where, problem.what) for problem in found]
+    problems = health.problems(replace(GOOD, **changes))
+    return [(problem.severity, problem.where, problem.what) for problem in problems]
 
 
 def only_problem(**changes: object) -> tuple[str, str, str]:
-    (found,) = problems_with(**changes)
-    return found
+    (problem,) = problems_with(**changes)
+    return problem
 
 
 def cleaner(**changes: object) -> Instance:
@@ -43,12 +43,12 @@ def test_healthy_site_has_no_problems():
 
 
 def test_worst_problem_is_listed_first_and_sets_the_site_state():
-    found = health.problems(
+    problems = health.problems(
         replace(GOOD, letters=DeadLetterSummary(99, "x"), servers=(replace(DATABASE, error="timed out"), BROKER))
     )
-    assert [problem.severity for problem in found] == ["down", "degraded"]
-    assert health.worst(found) == "down"
-    assert health.worst(found[1:]) == "degraded"
+    assert [problem.severity for problem in problems] == ["down", "degraded"]
+    assert health.worst(problems) == "down"
+    assert health.worst(problems[1:]) == "degraded"
 
 
 def test_high_event_latency_is_reported_even_with_a_short_queue():
@@ -74,8 +74,8 @@ def test_unreachable_login_provider_is_reported_as_degraded():
 
 class TestServers:
     def test_unreachable_database_is_reported_as_down(self):
-        found = only_problem(servers=(replace(DATABASE, error="timed out"),))
-        assert found == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
+        problem = only_problem(servers=(replace(DATABASE, error="timed out"),))
+        assert problem == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
 
     def test_a_rejected_login_names_the_file_to_correct(self):
         (problem,) = health.problems(replace(GOOD, servers=(replace(DATABASE, error="Authentication failed"),)))
@@ -83,12 +83,12 @@ class TestServers:
         assert "[webserver] in etc/storage.conf" in problem.text()
 
     def test_blocked_broker_is_reported_as_down(self):
-        found = only_problem(servers=(replace(BROKER, blocked="low on memory"),))
-        assert found == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")
+        problem = only_problem(servers=(replace(BROKER, blocked="low on memory"),))
+        assert problem == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")
 
     def test_one_unreachable_broker_node_is_reported_as_degraded(self):
-        found = only_problem(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
-        assert found == ("degraded", "rabbitmq-server on h2:5672", "does not answer: refused")
+        problem = only_problem(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
+        assert problem == ("degraded", "rabbitmq-server on h2:5672", "does not answer: refused")
 
     @pytest.mark.parametrize(("schema", "severity"), [((0, 1), "down"), ((2, 1), "degraded")])
     def test_database_schema_mismatch_is_reported(self, schema, severity):
@@ -109,8 +109,8 @@ class TestProcesses:
     @pytest.mark.parametrize(("held", "severity"), [(frozenset(), "down"), (frozenset({1}), "degraded")])
     def test_unassigned_partitions_are_reported(self, held, severity):
         free = "0" if held else "0, 1"
-        found = only_problem(instances=(CLEANER, worker(partitions=held)))
-        assert found == (severity, "process worker", f"no process works on partitions {free}")
+        problem = only_problem(instances=(CLEANER, worker(partitions=held)))
+        assert problem == (severity, "process worker", f"no process works on partitions {free}")
 
     def test_unassigned_partitions_just_after_startup_are_reported_as_starting(self):
         young = worker(partitions=frozenset(), starts=(7.0,))
@@ -122,8 +122,8 @@ class TestProcesses:
 
     def test_host_that_stopped_reporting_is_reported_as_degraded(self):
         gone = [
-            replace(each, id=each.id.replace("h1", "h3"), host="h3", age=age, partitions=frozenset())
-            for each, age in ((CLEANER, 40.0), (WORKER, 41.0))
+            replace(instance, id=instance.id.replace("h1", "h3"), host="h3", age=age, partitions=frozenset())
+            for instance, age in ((CLEANER, 40.0), (WORKER, 41.0))
         ]
         severity, where, what = only_problem(instances=(CLEANER, WORKER, *gone))
         assert (severity, where) == ("degraded", "host h3")
@@ -255,8 +255,8 @@ def test_silent_sources_are_only_a_warning():
     silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.MAX_LISTED_SOURCES + 2)]
     what = "has been silent since 1970-01-02 00:01 UTC: its problems go unseen"
     assert only_problem(silent=silent[:1]) == ("warning", "source nagios/p0", what)
-    found = health.problems(replace(GOOD, silent=silent))
-    assert (len(found), found[-1].what, health.worst(found)) == (
+    problems = health.problems(replace(GOOD, silent=silent))
+    assert (len(problems), problems[-1].what, health.worst(problems)) == (
         health.MAX_LISTED_SOURCES + 1,
         "2 more are silent",
         "well",

@@ -93,7 +93,7 @@ def test_each_alert_is_judged_by_its_own_start_state_window_and_messages():
 
 def summaries(diagnoses_at, sender_up_since=lambda _: 0.0):
     """Run a check each minute for an hour, and return the alarm ids of each summary by its minute."""
-    patience, reported, last_summary_at, found = {}, set(), None, {}
+    patience, reported, last_summary_at, ids_by_minute = {}, set(), None, {}
     for minute in range(60):
         now = NOW + 60 * minute
         alarm_ids, patience = decide_summary(
@@ -105,9 +105,9 @@ def summaries(diagnoses_at, sender_up_since=lambda _: 0.0):
             now=now,
         )
         if alarm_ids:
-            found[minute], last_summary_at = alarm_ids, now
+            ids_by_minute[minute], last_summary_at = alarm_ids, now
             reported.update(alarm_ids)
-    return found
+    return ids_by_minute
 
 
 def test_lost_pages_are_reported_in_one_summary_after_two_consecutive_checks():
@@ -116,8 +116,8 @@ def test_lost_pages_are_reported_in_one_summary_after_two_consecutive_checks():
 
 
 def test_missed_page_summaries_are_five_minutes_apart():
-    found = summaries(lambda minute: dict.fromkeys("abc"[: minute + 1], LOST))
-    assert found == {1: ["a"], 6: ["b", "c"]}
+    ids_by_minute = summaries(lambda minute: dict.fromkeys("abc"[: minute + 1], LOST))
+    assert ids_by_minute == {1: ["a"], 6: ["b", "c"]}
 
 
 def test_a_missed_page_is_not_reported_before_its_delivery_deadline():

@@ -102,9 +102,9 @@ class Container(msgspec.Struct, forbid_unknown_fields=True):
 def test_validation_error_names_field_value_and_allowed_values(document, field, value, allowed):
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(document, Container)
-    found = to_input_error(caught.value, document, Container)
-    assert (found.field, found.value) == (field, shorten(value))
-    assert found.allowed.startswith(allowed)
+    error = to_input_error(caught.value, document, Container)
+    assert (error.field, error.value) == (field, shorten(value))
+    assert error.allowed.startswith(allowed)
 
 
 @pytest.mark.parametrize(
@@ -129,6 +129,6 @@ def test_an_unknown_field_is_named_as_it_was_written(name):
     sent = {"id": "r", name: "paris"}
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(sent, FilterRule)
-    found = to_input_error(caught.value, sent, FilterRule)
-    assert (found.field, found.value) == (name, "'paris'")
-    assert "pattern" in found.allowed
+    error = to_input_error(caught.value, sent, FilterRule)
+    assert (error.field, error.value) == (name, "'paris'")
+    assert "pattern" in error.allowed

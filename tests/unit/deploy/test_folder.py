@@ -71,12 +71,12 @@ def test_init_does_not_copy_secrets_generated_in_the_checkout(tmp_path):
 
 
 def test_the_generated_ansible_cfg_points_to_existing_paths(folder):
-    found = read(folder)
-    assert found["inventory"] == "hosts.yml"
+    settings = read(folder)
+    assert settings["inventory"] == "hosts.yml"
     for key, path in folders.PATHS.items():
-        assert Path(found[key]) == ROOT / path
-        assert Path(found[key]).is_dir()
-    assert found["inject_facts_as_vars"] == "False"
+        assert Path(settings[key]) == ROOT / path
+        assert Path(settings[key]).is_dir()
+    assert settings["inject_facts_as_vars"] == "False"
 
 
 def test_a_second_init_keeps_hosts_variables_and_settings(folder, tmp_path):

@@ -94,8 +94,8 @@ def test_host_releases_are_read_from_every_group_including_spare_hosts():
 
 @pytest.mark.parametrize("name", ["CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"])
 def test_a_single_image_override_is_rejected_for_mixed_debian_releases(monkeypatch, name):
-    for each in ("CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"):
-        monkeypatch.delenv(each, raising=False)
+    for variable in ("CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"):
+        monkeypatch.delenv(variable, raising=False)
     hosts = load_hosts_module()
     hosts.refuse_one_for_all({"bookworm", "trixie"})
     monkeypatch.setenv(name, "anything")

@@ -44,8 +44,8 @@ def checked(capsys: pytest.CaptureFixture[str], *options: str) -> tuple[int, dic
 
 
 def values(folder: Path) -> dict[str, str]:
-    found: dict[str, str] = yaml.safe_load((folder / SECRETS).read_text())
-    return found
+    secret_values: dict[str, str] = yaml.safe_load((folder / SECRETS).read_text())
+    return secret_values
 
 
 @pytest.mark.parametrize("sample", ["small", pytest.param("large", marks=pytest.mark.long)])
@@ -207,7 +207,7 @@ def test_a_write_that_fails_leaves_the_old_file(tmp_path, monkeypatch):
     monkeypatch.setattr(Path, "replace", refuse)
     with pytest.raises(OSError, match="full"):
         vaults.replace(path, "new\n")
-    assert [found.name for found in tmp_path.iterdir()] == ["secrets.yml"]
+    assert [path.name for path in tmp_path.iterdir()] == ["secrets.yml"]
     assert path.read_text() == "old\n"
 
 

@@ -106,7 +106,7 @@ class FakeContext:
     def latest_alarms(self, entity_ids: Sequence[str]) -> list[Alarm]:
         self._read("latest_alarms", *entity_ids)
         known = [*self.alarms.values(), *self.resolved]
-        return sorted((each for each in known if each.entity_id in entity_ids), key=lambda each: -each.created)
+        return sorted((alarm for alarm in known if alarm.entity_id in entity_ids), key=lambda each: -each.created)
 
     def alarms_of_ids(self, alarm_ids: Sequence[str]) -> list[Alarm]:
         self._read("alarms_of_ids", *alarm_ids)
@@ -118,12 +118,12 @@ class FakeContext:
 
     def _steps_of(self, newest: str, event_ids: Collection[str]) -> list[Step]:
         self._read("older_steps", newest, *sorted(event_ids))
-        found: list[Step] = []
+        steps: list[Step] = []
         while newest:
             segment = self.segments[newest]
             own = [step for step in segment.steps if step.e in event_ids]
-            found, newest = own + found, segment.older if own else ""
-        return found
+            steps, newest = own + steps, segment.older if own else ""
+        return steps
 
     def stored_events(self, refs: Collection[tuple[str, float]]) -> dict[str, Sequence[Event]]:
         self._read("stored_events", *sorted(dict(refs)))
@@ -179,11 +179,11 @@ class FakeContext:
 
     def last_swings(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_swings", *entity_ids)
-        return {each.entity_id: each.swings for each in self.resolved if each.entity_id in entity_ids}
+        return {alarm.entity_id: alarm.swings for alarm in self.resolved if alarm.entity_id in entity_ids}
 
     def due_alarms(self, now: float, _limit: int, but: Collection[tuple[str, float]], _attempt) -> list[Alarm]:
         self._read("due_alarms", now)
-        return [each for each in self.due if (each.id, each.wake_at or 0.0) not in but]
+        return [alarm for alarm in self.due if (alarm.id, alarm.wake_at or 0.0) not in but]
 
     def mistimed_alarms(self, _limit: int, _attempt) -> list[Alarm]:
         self._read("mistimed_alarms")

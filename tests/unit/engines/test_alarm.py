@@ -49,9 +49,9 @@ def writes(effects: Effects) -> list[Operation]:
 def segments(effects: Effects) -> list[Segment]:
     inserts = [step.document for step in effects.write.get("alarm_steps", []) if isinstance(step, Insert)]
     return [
-        msgspec.convert({"_id": segment_id(document["_id"], place), **found}, Segment)
+        msgspec.convert({"_id": segment_id(document["_id"], place), **segment}, Segment)
         for document in inserts
-        for place, found in enumerate(document["segments"])
+        for place, segment in enumerate(document["segments"])
     ]
 
 
@@ -238,7 +238,7 @@ def test_the_periodic_task_publishes_a_resolve_event_for_each_alarm_that_is_due(
     database.apply(engine().process(Batch([check(2, 0), disk, check(0, 1), cured]), database.context()))
     ctx = FakeContext(due=list(database.context().alarms.values()))
     effects = engine(resolve_delay=30, cancel_resolve_delay=90).beat(NOW, ctx)
-    assert [each for each in ctx.reads if each[0] != "rules"] == [("due_alarms", NOW), ("mistimed_alarms",)]
+    assert [read for read in ctx.reads if read[0] != "rules"] == [("due_alarms", NOW), ("mistimed_alarms",)]
     assert effects.more is False
     events = [normalise(decode(message.body)[0], NOW) for message in effects.publish]
     assert all(isinstance(resolve, Resolve) for resolve in events)
@@ -260,12 +260,12 @@ def test_the_periodic_task_recomputes_alarm_timers_once_after_startup():
     known = database.context().alarms
     right = structs.replace(known["component:web"], wake_at=known["component:web"].updated + 9000)
     untimed = structs.replace(known["component:db"], wake_at=None)
-    ctx = FakeContext(alarms={each.entity_id: each for each in (right, untimed, known["component:disk"])})
+    ctx = FakeContext(alarms={alarm.entity_id: alarm for alarm in (right, untimed, known["component:disk"])})
     worker = engine(resolve_delay=9000)
     woken = [normalise(raw, NOW) for message in worker.beat(NOW, ctx).publish for raw in decode(message.body)]
-    assert {each.component for each in woken} == {"db", "disk"}
+    assert {event.component for event in woken} == {"db", "disk"}
     assert worker.beat(NOW, ctx).publish == []
-    effects = worker.process(Batch([each for each in woken if each.component == "disk"]), ctx)
+    effects = worker.process(Batch([event for event in woken if event.component == "disk"]), ctx)
     (update,) = writes(effects)
     assert isinstance(update, Guarded)
     assert update.change["$set"]["wake_at"] == right.wake_at
@@ -351,7 +351,7 @@ def by_kind(effects: Effects) -> dict[str, int]:
 def test_an_outdated_check_opens_no_alarm_when_a_newer_one_precedes_it_in_the_batch():
     effects = engine().process(Batch([check(0, 600), check(2, 0)]), FakeContext())
     assert (effects.write, effects.publish, by_kind(effects)) == ({}, [], {"late": 1})
-    assert [getattr(each, "late", None) for each in effects.forward] == [False, True]
+    assert [getattr(event, "late", None) for event in effects.forward] == [False, True]
 
 
 def test_newest_check_is_looked_up_once_per_entity_after_a_restart():
@@ -495,12 +495,12 @@ def test_different_check_with_a_reused_id_gets_a_derived_id():
     ctx = database.context()
     ctx.log = [firing, own]
     again = engine().process(Batch([recovered]), ctx)
-    assert (again.write, [each.event_id for each in again.forward]) == ({}, [own.event_id])
+    assert (again.write, [event.event_id for event in again.forward]) == ({}, [own.event_id])
 
 
 def test_reused_id_and_true_duplicate_are_distinguished_within_a_batch():
     effects = engine().process(Batch([check(2, 0, "id"), check(0, 1, "id"), check(2, 0, "id")]), FakeContext())
-    first, second, third = [each.event_id for each in effects.forward]
+    first, second, third = [event.event_id for event in effects.forward]
     assert first == third == "id"
     assert second != "id"
     assert [alert["state"] for alert in published_alerts(effects)][:2] == [2, 0]

@@ -292,7 +292,7 @@ class Worker(RuleBasedStateMachine):
             alert = json.loads(message.body)
             assert alert["kind"] in {"opened", "changed", "resolved"}
             published = [(step["type"], step["value"], step["e"]) for step in alert["steps"]]
-            self.published |= {(alert["alarm_id"], each) for each in published}
+            self.published |= {(alert["alarm_id"], step) for step in published}
         del self.queue[:count]
         self.crashed = 0
 

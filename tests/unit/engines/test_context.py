@@ -24,9 +24,9 @@ def disk(**fields: Any) -> Any:
 
 
 def upserts(effects: Effects) -> dict[str, Any]:
-    found = [entity for entity in effects.write.get("entities", []) if not isinstance(entity, Update)]
-    changes = {operation.id: operation.change for operation in found}
-    assert len(changes) == len(found), "one write an entity"
+    operations = [entity for entity in effects.write.get("entities", []) if not isinstance(entity, Update)]
+    changes = {operation.id: operation.change for operation in operations}
+    assert len(changes) == len(operations), "one write an entity"
     return changes
 
 

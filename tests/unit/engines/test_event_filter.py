@@ -55,8 +55,8 @@ def test_event_with_a_changed_entity_moves_to_its_new_partition():
     moving = {"id": "r", "type": "change_entity", "pattern": {"component": "web"}, "component": "{{ to }}"}
     ctx = FakeContext(rules_of={"event-filter": [moving]})
     effects = engine.process(Batch([event("web", to=elsewhere), event("web", to=near), event("web", to="web")]), ctx)
-    assert [each.component for each in effects.move] == [elsewhere]
-    assert [each.component for each in effects.forward] == [near, "web"]
+    assert [event.component for event in effects.move] == [elsewhere]
+    assert [event.component for event in effects.forward] == [near, "web"]
     assert effects.rules[FILTER, "r"].matched == 3
     there = engine.process(Batch(effects.move), ctx)
     assert (there.forward, there.rules) == (effects.move, {})
@@ -119,9 +119,9 @@ def test_cached_rules_are_kept_when_a_partition_is_reassigned():
 )
 def test_rules_match_on_fields_from_the_stored_entity_or_from_the_event(pattern, dropped):
     facts = {"lab": {"infos": {"site": "lab"}, "tags": ["old"]}, "prod": {"infos": {"site": "paris"}}}
-    stored = {f"component:{name}": {"_id": f"component:{name}"} | each for name, each in facts.items()}
+    stored = {f"component:{name}": {"_id": f"component:{name}"} | entity_facts for name, entity_facts in facts.items()}
     patterns = {"ours": pattern, "other": {"owner": "nobody"}}
-    filters = [{"id": name, "type": "drop", "pattern": each} for name, each in patterns.items()]
+    filters = [{"id": name, "type": "drop", "pattern": pattern} for name, pattern in patterns.items()]
     events = {
         "lab": event("lab", state=1),
         "prod": event("prod", state=1),
@@ -129,7 +129,7 @@ def test_rules_match_on_fields_from_the_stored_entity_or_from_the_event(pattern,
         "tagged": event("prod", tags=["old"], output="loud"),
     }
     engine, ctx = EventFilter(4), FakeContext(entities=stored, rules_of={"event-filter": filters})
-    assert [name for name, each in events.items() if engine.process(Batch([each]), ctx).drop] == dropped
+    assert [name for name, event in events.items() if engine.process(Batch([event]), ctx).drop] == dropped
 
 
 def test_a_rule_matches_an_entity_as_soon_as_its_metadata_is_updated():

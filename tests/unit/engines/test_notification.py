@@ -19,8 +19,8 @@ SETTINGS = {"url": "http://127.0.0.1/"}
 
 
 def rule(name: str = "r", *on: str, **fields: Any) -> Document:
-    found = {"id": name, "pattern": {"component": "web"}, "on": list(on) or ["opened", "resolve"]}
-    return found | {"notifier": "webhook", "settings": SETTINGS} | fields
+    document = {"id": name, "pattern": {"component": "web"}, "on": list(on) or ["opened", "resolve"]}
+    return document | {"notifier": "webhook", "settings": SETTINGS} | fields
 
 
 class Chain:
@@ -41,9 +41,11 @@ class Chain:
         assert after.forward == effects.forward
         self.rules = {name: count.matched for (_, name), count in after.rules.items()}
         self.written = [
-            each.document for each in after.write.get(notifications.COLLECTION, []) if isinstance(each, Insert)
+            operation.document
+            for operation in after.write.get(notifications.COLLECTION, [])
+            if isinstance(operation, Insert)
         ]
-        return [(each["rule"], each["happened"]) for each in self.written]
+        return [(notification["rule"], notification["happened"]) for notification in self.written]
 
 
 def check(state: int, name: str, **fields: Any) -> Any:
@@ -85,9 +87,13 @@ def test_same_event_produces_the_same_notification_id():
     first, second = Chain(rule()), Chain(rule())
     first.told(check(2, "e1"))
     second.told(check(2, "e1"))
-    assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
+    assert [notification["_id"] for notification in first.written] == [
+        notification["_id"] for notification in second.written
+    ]
     first.told(check(2, "e1"))
-    assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
+    assert [notification["_id"] for notification in first.written] == [
+        notification["_id"] for notification in second.written
+    ]
 
 
 def test_an_event_id_that_is_used_again_hours_later_produces_another_notification_id():

@@ -27,9 +27,9 @@ PARTITIONS = 8
 
 
 def documents(effects: Effects, collection: str) -> list[dict[str, Any]]:
-    found = effects.write.get(collection, [])
-    assert all(isinstance(operation, Insert) for operation in found)
-    return [operation.document for operation in found if isinstance(operation, Insert)]
+    operations = effects.write.get(collection, [])
+    assert all(isinstance(operation, Insert) for operation in operations)
+    return [operation.document for operation in operations if isinstance(operation, Insert)]
 
 
 def measured(component: str = "web", **fields: Any) -> Any:
@@ -85,12 +85,12 @@ def logged(*events: Event, received: float = NOW) -> list[dict[str, Any]]:
 
 def values_in(effects: Effects) -> dict[tuple[str, str], dict[str, float]]:
     """Return what is written into hourly documents: metric and hour to points."""
-    found: dict[tuple[str, str], dict[str, float]] = {}
+    points_by_metric: dict[tuple[str, str], dict[str, float]] = {}
     for operation in effects.write.get("metrics_hourly", []):
         assert isinstance(operation, Upsert)
         points = {name: value for name, value in operation.change["$set"].items() if name != "at"}
-        found.setdefault((operation.id["e"], operation.id["m"]), {}).update(points)
-    return found
+        points_by_metric.setdefault((operation.id["e"], operation.id["m"]), {}).update(points)
+    return points_by_metric
 
 
 def progress_in(effects: Effects) -> dict[str, Any]:
@@ -164,7 +164,7 @@ class TestEventStore:
     def test_duplicate_event_is_not_stored_again(self):
         before, new = event(event_id="a"), event("db", event_id="b")
         effects = EventStore().process(Batch([before, new, new]), FakeContext(log=[before]))
-        assert [each.event_id for group in stored(effects) for each in group.events] == ["b"]
+        assert [event.event_id for group in stored(effects) for event in group.events] == ["b"]
         assert len(effects.forward) == 3
         assert EventStore().process(Batch([before]), FakeContext(log=[before])).write == {}
 
@@ -177,7 +177,7 @@ class TestEventStore:
         ctx.log.append(kept)
         assert EventStore().process(Batch([other]), ctx).write == {}
         (both,) = stored(EventStore().process(Batch([before, other]), FakeContext()))
-        assert [each.event_id for each in both.events] == ["a", kept.event_id]
+        assert [event.event_id for event in both.events] == ["a", kept.event_id]
 
     def test_decision_trail_is_stored_with_the_event(self):
         decided, quiet = event(event_id="told"), event("db", event_id="quiet")
@@ -200,7 +200,7 @@ class TestEventStore:
         (group,) = stored(
             EventStore().process(Batch(alarm_effects.forward, envelope=alarm_effects.envelope), unavailable)
         )
-        assert [each.event_id for each in group.events] == [alarm_effects.forward[1].event_id, "b"]
+        assert [event.event_id for event in group.events] == [alarm_effects.forward[1].event_id, "b"]
 
 
 class TestUpkeep:
@@ -212,7 +212,7 @@ class TestUpkeep:
         effects = EventStore().beat(NOW, ctx)
         (merge,) = effects.write["event_log"]
         assert isinstance(merge, Merge)
-        assert merge.ids == tuple(each["_id"] for each in small)
+        assert merge.ids == tuple(segment["_id"] for segment in small)
         assert [group.received for group in segments.groups(merge.document)] == [hour, hour + 1, hour + 2]
         assert segments.values(merge.document, "component:web", "time") == [(int(NOW * 1000), 3.5)] * 3
         assert progress_in(effects) == {"merged": Progress(other_hour[0]["_id"])}
@@ -242,7 +242,7 @@ class TestUpkeep:
         ctx = FakeContext(former={"metrics": [raw], "events": [*old, odd]}, log=[measured(event_id="known")])
         effects = EventStore().beat(NOW, ctx)
         assert effects.more
-        assert [each.event_id for group in stored(effects) for each in group.events] == ["b", "a"]
+        assert [event.event_id for group in stored(effects) for event in group.events] == ["b", "a"]
         assert effects.write["events"] == [Delete(name) for name in ("a", "b", "known", "odd")]
         assert effects.write["metrics"] == [Delete(raw["_id"])]
         assert values_in(effects) == {("component:web", "time"): {f"p.{int(NOW * 1000) % 3_600_000}": 3.5}}

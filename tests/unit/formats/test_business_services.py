@@ -33,11 +33,11 @@ state_overrides db!db1;Hoststatus|1-0,99-0
 
 
 def converted(name, content):
-    found = convert([SourceFile(name, content)])
-    items = {each["id"]: {k: v for k, v in each.items() if k != "kind"} for each in found.items}
-    for each in items.values():
-        parse(BusinessService, each)
-    return items, [f"{note.where}: {note.text}" for note in found.notes]
+    conversion = convert([SourceFile(name, content)])
+    items = {service["id"]: {k: v for k, v in service.items() if k != "kind"} for service in conversion.items}
+    for service in items.values():
+        parse(BusinessService, service)
+    return items, [f"{note.where}: {note.text}" for note in conversion.notes]
 
 
 @pytest.mark.parametrize("content", [SHOP, "\ufeff" + SHOP.replace("\n", " \r\n")])
@@ -116,9 +116,9 @@ def test_parse_error_names_the_file_and_line(content, message):
     ],
 )
 def test_an_invalid_line_is_counted_and_named_and_the_others_are_imported(line, note):
-    found = convert([SourceFile("f.conf", f"a = x;1\n{line}\nc = z;1"), SourceFile("broken.json", "{")])
-    assert ([each["id"] for each in found.items], found.skipped) == (["f.a", "f.c"], 2)
-    assert note in "\n".join(f"{each.where}: {each.text}" for each in found.notes)
+    conversion = convert([SourceFile("f.conf", f"a = x;1\n{line}\nc = z;1"), SourceFile("broken.json", "{")])
+    assert ([service["id"] for service in conversion.items], conversion.skipped) == (["f.a", "f.c"], 2)
+    assert note in "\n".join(f"{conversion_note.where}: {conversion_note.text}" for conversion_note in conversion.notes)
 
 
 def test_import_notes_name_the_invalid_member_dropped_from_a_business_service():
@@ -140,7 +140,7 @@ def test_import_notes_name_the_invalid_member_dropped_from_a_business_service():
 def test_not_operator_inverts_the_worst_state_as_icinga_does(states, expected):
     service = parse(BusinessService, converted("f.conf", "f = fw1;active ! fw2;active")[0]["f"])
     seen = (member.states.get(state, state) for member, state in zip(service.members, states, strict=True))
-    status, _ = service.rule().evaluate(Counter(Status(state=STATES.index(each)) for each in seen))
+    status, _ = service.rule().evaluate(Counter(Status(state=STATES.index(state)) for state in seen))
     assert STATES[status.state] == expected
 
 
@@ -221,7 +221,7 @@ def test_problem_tags_match_what_the_zabbix_mapper_stores():
     [member] = from_zabbix({}, problem_tags=tags)[0]["web1"]["members"]
     matches = pattern.compile(member["pattern"])
     stored = ["a.b:x, scope:capacity", "scope:capacity, a.b:x", "a.b:xy, scope:capacity", "aab:x, scope:pac", "a.b:x"]
-    assert [matches({"infos": {"zabbix_tags": each}}) for each in stored] == [True, True, False, False, False]
+    assert [matches({"infos": {"zabbix_tags": tags}}) for tags in stored] == [True, True, False, False, False]
 
 
 def test_a_zabbix_sla_is_applied_to_the_services_that_match_its_tags():

@@ -11,9 +11,9 @@ from canopsis.formats.entities.columns import HostColumn
 
 def read(text, host_column=None):
     """Return the facts of each host, and the warnings and errors as one text."""
-    found = list(files.read([text.encode()], host_column))
-    hosts = {each.id.removeprefix("component:"): each.facts for each in found if isinstance(each, Edit)}
-    return hosts, "\n".join(str(each) for each in found if not isinstance(each, Edit))
+    entries = list(files.read([text.encode()], host_column))
+    hosts = {entry.id.removeprefix("component:"): entry.facts for entry in entries if isinstance(entry, Edit)}
+    return hosts, "\n".join(str(entry) for entry in entries if not isinstance(entry, Edit))
 
 
 @pytest.mark.parametrize(
@@ -106,6 +106,6 @@ def test_choosing_a_host_column_turns_the_default_host_columns_into_info_fields(
     ],
 )
 def test_guessed_host_names_and_skipped_rows_are_reported(text, hosts, message):
-    found, messages = read(text)
-    assert list(found) == hosts
+    facts_by_host, messages = read(text)
+    assert list(facts_by_host) == hosts
     assert message in messages

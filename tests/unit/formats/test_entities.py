@@ -44,8 +44,8 @@ def facts(edit):
 def test_exported_entity_round_trips(entity, separator):
     wanted = edit_of(entity)
     for pieces in (sheets.write([[entity]], [*entity.get("infos", ())], separator), objects.write([[], [entity]])):
-        [found] = files.read(pieces)
-        assert (found.id, facts(found)) == (wanted.id, facts(wanted))
+        [edit] = files.read(pieces)
+        assert (edit.id, facts(edit)) == (wanted.id, facts(wanted))
 
 
 def test_an_export_has_no_terminal_escapes_and_reads_back_the_same():
@@ -53,7 +53,7 @@ def test_an_export_has_no_terminal_escapes_and_reads_back_the_same():
     entity = {"component": "a", "team": "a\u202eb", "infos": {"x": text, "list": [text]}}
     exported = b"".join(sheets.write([[entity]], ["x", "list"], ","))
     assert "".join(exported.decode("utf-8-sig").split()).isprintable()
-    assert [facts(each) for each in files.read([exported])] == [facts(edit_of(entity))]
+    assert [facts(edit) for edit in files.read([exported])] == [facts(edit_of(entity))]
 
 
 @given(st.sampled_from("=+-@\t\r "), st.text(max_size=5))
@@ -71,10 +71,10 @@ def test_no_cell_of_an_export_is_a_formula_under_any_separator(text, separator):
     entities = [host, {"entity_id": f"connector:nagios/{name}"}]
     exported = b"".join(sheets.write([entities], [name, "list"], separator))
     for assumed in ",;\t| ":
-        pieces = [each.strip('" \t') for each in re.split(f"[{assumed}\r\n]", exported.decode())]
+        pieces = [cell.strip('" \t') for cell in re.split(f"[{assumed}\r\n]", exported.decode())]
         assert [piece for piece in pieces if re.match("[-=+@].", piece)] == []
-    found = files.read([exported])
-    assert [(each.id, facts(each)) for each in found] == [(each.id, facts(each)) for each in map(edit_of, entities)]
+    edits = files.read([exported])
+    assert [(edit.id, facts(edit)) for edit in edits] == [(edit.id, facts(edit)) for edit in map(edit_of, entities)]
 
 
 @pytest.mark.parametrize("text", ["Paris - rack 4", "web-1, db-2", "ann@example.org", "a=b"])
@@ -102,8 +102,8 @@ def test_ambiguous_cell_value_stays_a_string(cell, value):
 
 
 def test_each_bad_row_is_named_by_line_and_column():
-    found = read("Host,Enabled,Note\nweb1,perhaps,\n,yes,x\nweb3\nweb4,," + "x" * 5000)
-    assert [each.field for each in found] == [
+    errors = read("Host,Enabled,Note\nweb1,perhaps,\n,yes,x\nweb3\nweb4,," + "x" * 5000)
+    assert [error.field for error in errors] == [
         "line 2, column Enabled",
         "line 3, column Host",
         "line 4",
@@ -140,7 +140,7 @@ def test_a_file_that_cannot_be_read_says_why(text, expected):
 
 @pytest.mark.parametrize("text", ['[{"Host":"a"},\n{"host":"b"}]', '{"host":"a"}\n{"host":"b"}\n'])
 def test_json_array_and_json_lines_are_accepted(text):
-    assert [(each.id, each.place) for each in read(text)] == [
+    assert [(edit.id, edit.place) for edit in read(text)] == [
         ("component:a", "line 1, item 1"),
         ("component:b", "line 2, item 2"),
     ]
@@ -154,12 +154,16 @@ def test_json_is_read_across_chunks():
 def test_a_chunk_may_end_inside_a_number():
     text = '{"took": 1.5, "cis": [2e3, -4.25E-1, true]}'
     for cut in range(1, len(text)):
-        assert [each.value for each in json_items.items(iter([text[:cut], text[cut:]]), ["cis"])] == [2e3, -0.425, True]
+        assert [element.value for element in json_items.items(iter([text[:cut], text[cut:]]), ["cis"])] == [
+            2e3,
+            -0.425,
+            True,
+        ]
 
 
 @pytest.mark.parametrize("comment", ["// exported in May\n", "# one\r\n\r\n# two\r\n", "/*\n  Hosts\n*/ "])
 def test_json_may_follow_a_comment(comment):
-    assert [each.id for each in read(comment + '[{"host": "a"}]')] == ["component:a"]
+    assert [edit.id for edit in read(comment + '[{"host": "a"}]')] == ["component:a"]
 
 
 def test_a_canopsis_4_import_file_is_converted_to_entity_edits():

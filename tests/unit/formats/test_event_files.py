@@ -59,15 +59,15 @@ def test_json_objects_arrays_and_lines_are_parsed(text, events):
     ],
 )
 def test_invalid_json_event_is_reported_with_its_line(text, line, reason):
-    (found,) = [each for each in from_json(text) if isinstance(each, UnreadableLine)]
-    assert found.line == line
-    assert found.reason.startswith(reason)
+    (unreadable_line,) = [entry for entry in from_json(text) if isinstance(entry, UnreadableLine)]
+    assert unreadable_line.line == line
+    assert unreadable_line.reason.startswith(reason)
 
 
 def test_invalid_line_does_not_affect_other_lines():
-    found = from_json('{"a": 1}\n{"a": \n{"a": 3}\n')
-    assert [each for each in found if isinstance(each, dict)] == [{"a": 1}, {"a": 3}]
-    assert len(found) == 3
+    entries = from_json('{"a": 1}\n{"a": \n{"a": 3}\n')
+    assert [entry for entry in entries if isinstance(entry, dict)] == [{"a": 1}, {"a": 3}]
+    assert len(entries) == 3
 
 
 def test_lines_are_parsed_lazily():
@@ -100,8 +100,8 @@ def test_json_arrays_json_lines_and_indented_json_give_the_same_events(events, i
 
 @given(st.text())
 def test_arbitrary_text_never_makes_the_json_reader_raise(text):
-    for found in from_json(text):
-        assert isinstance(found, dict | UnreadableLine)
+    for entry in from_json(text):
+        assert isinstance(entry, dict | UnreadableLine)
 
 
 def test_csv_rows_become_events():
@@ -118,15 +118,15 @@ def test_csv_accepts_crlf_and_spaces_in_the_header():
 
 @pytest.mark.parametrize("row", ["web1", "web1,1,2"])
 def test_csv_row_with_the_wrong_cell_count_is_reported(row):
-    found = from_csv(f"component,state\nweb0,0\n{row}\nweb2,2\n")
-    assert found[1] == UnreadableLine(3, "more or fewer cells than the header has")
-    assert found[2] == {"component": "web2", "state": "2"}
+    entries = from_csv(f"component,state\nweb0,0\n{row}\nweb2,2\n")
+    assert entries[1] == UnreadableLine(3, "more or fewer cells than the header has")
+    assert entries[2] == {"component": "web2", "state": "2"}
 
 
 def test_malformed_csv_is_reported():
-    (found,) = from_csv('component\n"open\n')
-    assert isinstance(found, UnreadableLine)
-    assert found.reason.startswith("not CSV: ")
+    (entry,) = from_csv('component\n"open\n')
+    assert isinstance(entry, UnreadableLine)
+    assert entry.reason.startswith("not CSV: ")
 
 
 @pytest.mark.parametrize(

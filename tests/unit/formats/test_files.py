@@ -28,10 +28,10 @@ rows:
 
 
 def test_yaml_keys_and_values_are_not_implicitly_converted():
-    [found] = yaml12.documents(TABLE)
+    [document] = yaml12.documents(TABLE)
     typed = {"country": "NO", "opens": "08:30", "version": "1.10", "phone": "0473311"}
-    assert found["rows"]["007"] == typed | {"size": 12, "share": 0.5, "open": True, "none": None}
-    assert found["rows"]["on"] == found["rows"]["NO"] == {"team": "nord"}
+    assert document["rows"]["007"] == typed | {"size": 12, "share": 0.5, "open": True, "none": None}
+    assert document["rows"]["on"] == document["rows"]["NO"] == {"team": "nord"}
 
 
 @pytest.mark.parametrize(
@@ -52,8 +52,8 @@ def test_yaml_is_parsed_by_version_1_2_rules(text, found):
 
 def test_yaml_aliases_are_not_expanded_and_invalid_keys_are_rejected():
     levels = [f"a{number}: &a{number} [{', '.join([f'*a{number - 1}'] * 10)}]" for number in range(1, 30)]
-    [found] = yaml12.documents("\n".join(["a0: &a0 [x]", *levels]))
-    assert len(found["a29"]) == 10
+    [document] = yaml12.documents("\n".join(["a0: &a0 [x]", *levels]))
+    assert len(document["a29"]) == 10
     for text in ("a: 1\na: 2", "? [a]\n: 1", "<<: 1", "a: &x {b: *x}", "a: &x [*x]"):
         with pytest.raises(yaml.YAMLError):
             list(yaml12.documents(text))

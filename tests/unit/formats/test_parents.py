@@ -16,13 +16,13 @@ NAMES = {"child_host_name": "a", "child_service_name": "", "parent_host_name": "
 
 def read(text, encoding="utf-8"):
     """Return the facts of each entity, and the warnings. Raises the first error."""
-    found = list(files.read([text.encode(encoding)]))
-    for error in (each for each in found if isinstance(each, InputError)):
+    entries = list(files.read([text.encode(encoding)]))
+    for error in (entry for entry in entries if isinstance(entry, InputError)):
         raise error
-    edits = [each for each in found if isinstance(each, Edit)]
+    edits = [entry for entry in entries if isinstance(entry, Edit)]
     assert all((edit.action, [*edit.facts]) == ("link", ["parents"]) for edit in edits)
     parents = {edit.id.partition(":")[2]: " ".join(edit.facts["parents"]) for edit in edits}
-    return parents, [each for each in found if isinstance(each, str)]
+    return parents, [entry for entry in entries if isinstance(entry, str)]
 
 
 def reasons(warnings):
@@ -48,14 +48,14 @@ def needs(parent, group="", **others):
 
 
 def icinga_api(dependencies):
-    return json.dumps({"results": [{"type": "Dependency", "attrs": each} for each in dependencies]})
+    return json.dumps({"results": [{"type": "Dependency", "attrs": dependency} for dependency in dependencies]})
 
 
 def icinga_listing(dependencies):
     lines = []
-    for each in dependencies:
+    for dependency in dependencies:
         lines.append("Object 'a!b' of type 'Dependency':")
-        lines.extend(f"  * {name} = {json.dumps(value)}" for name, value in each.items())
+        lines.extend(f"  * {name} = {json.dumps(value)}" for name, value in dependency.items())
     return "\n".join(lines)
 
 
@@ -78,8 +78,10 @@ def icinga_listing(dependencies):
     ],
 )
 def test_icinga_dependencies_keep_their_meaning_or_are_skipped(write, service, dependencies, parents, warning):
-    found, warnings = read(write([each | {"child_service_name": service} for each in dependencies]))
-    assert found.get("a/http" if service else "a") == parents
+    parents_by_child, warnings = read(
+        write([dependency | {"child_service_name": service} for dependency in dependencies])
+    )
+    assert parents_by_child.get("a/http" if service else "a") == parents
     assert warning in " ".join(warnings) if warning else warnings == []
 
 

@@ -140,7 +140,8 @@ def test_installed_notifier_is_registered_and_a_broken_one_is_reported():
 def test_every_setting_has_its_help_in_french():
     french = json.loads((ROOT / "canopsis" / "web" / "languages" / "fr.json").read_text())
     schemas = [
-        msgspec.json.schema(each.settings)["$defs"][each.settings.__name__] for each in notifiers().things.values()
+        msgspec.json.schema(notifier.settings)["$defs"][notifier.settings.__name__]
+        for notifier in notifiers().things.values()
     ]
     assert {
         field["description"] for schema in schemas for field in schema["properties"].values()
@@ -161,5 +162,5 @@ def test_all_builtin_notifiers_load():
     ],
 )
 def test_rule_settings_are_never_mixed_with_the_site_mail_server(own, used):
-    found = notifier_of("mail").read({"to": MAIL["to"]} | own).completed(lambda _kind, name: MAIL | {"host": name})
-    assert (found.host, found.password, found.sender) == used
+    settings = notifier_of("mail").read({"to": MAIL["to"]} | own).completed(lambda _kind, name: MAIL | {"host": name})
+    assert (settings.host, settings.password, settings.sender) == used

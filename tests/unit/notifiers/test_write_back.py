@@ -18,8 +18,8 @@ def problem(service, output=""):
 
 
 def test_acknowledgement_is_retried_while_icinga_reloads():
-    found = b'{"results": [{"attrs": {"state": 2, "acknowledgement": 0, "last_state_ok": 0}}]}'
-    with closing(Receiver(statuses=[200, 503], said=found)) as server, pytest.raises(DeliveryError) as caught:
+    response_body = b'{"results": [{"attrs": {"state": 2, "acknowledgement": 0, "last_state_ok": 0}}]}'
+    with closing(Receiver(statuses=[200, 503], said=response_body)) as server, pytest.raises(DeliveryError) as caught:
         Icinga(IcingaSettings(url=server.url, user="canopsis", password="secret")).acknowledge(problem("Disk"))
     assert (caught.value.again, server.refused) == (True, [503])
 

@@ -63,7 +63,11 @@ def test_corruption_or_truncation_of_any_archive_member_is_detected(tmp_path):
     path = write(Destination(tmp_path))
     whole = path.read_bytes()
     with tarfile.open(path) as tar:
-        places = [place for each in tar for place in (each.offset, each.offset_data, each.offset_data + each.size - 1)]
+        places = [
+            place
+            for member in tar
+            for place in (member.offset, member.offset_data, member.offset_data + member.size - 1)
+        ]
     assert len(places) == 12
     for place in places:
         for damaged in (whole[:place], whole[:place] + bytes([whole[place] ^ 1]) + whole[place + 1 :]):
@@ -179,9 +183,9 @@ def test_restore_brings_back_logins_variables_and_packages_but_keeps_server_sett
     write_files(tmp_path, site("new"))
     assert len(site_files.restore_files(prefix, site("old"), aside)) == 5
     assert site_files.restore_files(prefix, site("old"), aside) == []
-    found = dict(site_files.read(tmp_path / "etc", "etc", aside))
-    assert json.loads(found.pop("etc/variables.json")) == {"mongodb_data_path": "new", "engines_own": "old"}
-    assert found == {
+    contents = dict(site_files.read(tmp_path / "etc", "etc", aside))
+    assert json.loads(contents.pop("etc/variables.json")) == {"mongodb_data_path": "new", "engines_own": "old"}
+    assert contents == {
         "etc/secrets.yml": b"mongodb_keyfile: new\nwebserver_session_secret: old\n",
         "etc/client.conf": b"url=new\nauthkey=old\n",
         "etc/amqp.conf": b"new",

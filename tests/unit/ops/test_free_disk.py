@@ -15,6 +15,6 @@ def test_a_full_disk_is_reported_once(tmp_path, monkeypatch):
     monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=free_disk.MIN_FREE_BYTES))
     assert list(free_disk.problems(prefix)) == []
     monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=3 << 20))
-    (found,) = free_disk.problems(prefix)
-    assert found.text().startswith(f"the disk of {tmp_path}/var/lib/mongodb: is full, 3 MB are free")
-    assert f"{tmp_path}/var/backups" in found.todo
+    (problem,) = free_disk.problems(prefix)
+    assert problem.text().startswith(f"the disk of {tmp_path}/var/lib/mongodb: is full, 3 MB are free")
+    assert f"{tmp_path}/var/backups" in problem.todo

@@ -18,5 +18,5 @@ def module_of():
 @pytest.fixture(scope="session")
 def filters():
     """Return the filters by name."""
-    found: dict[str, Callable[..., object]] = load("filter", "canopsis").FilterModule().filters()
-    return found
+    filters_by_name: dict[str, Callable[..., object]] = load("filter", "canopsis").FilterModule().filters()
+    return filters_by_name

@@ -56,15 +56,15 @@ def renamed(group: str, name: str) -> Change:
 
 def chain(engine: str, **errors_by_case: Any) -> Change:
     """Use the default chain with one engine's settings changed."""
-    return gives(engines_chain=[each | (errors_by_case if each["name"] == engine else {}) for each in DEFAULT_CHAIN])
+    return gives(engines_chain=[entry | (errors_by_case if entry["name"] == engine else {}) for entry in DEFAULT_CHAIN])
 
 
 def both(*changes: Change) -> Change:
     """Make several changes."""
 
     def change(folder: Path):
-        for each in changes:
-            each(folder)
+        for apply_change in changes:
+            apply_change(folder)
 
     return change
 

@@ -61,8 +61,8 @@ def test_a_non_root_login_needs_setfacl_to_become_the_site_user():
     ],
 )
 def test_existing_data_counts_toward_the_required_disk_space(free_gb, held_gb, floor, passes):
-    found = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB))
-    findings = check(found, replace(WANTED, disk_gb=floor, read_share=0.0))
+    host_facts = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB))
+    findings = check(host_facts, replace(WANTED, disk_gb=floor, read_share=0.0))
     assert [f.variable for f in findings] == ([] if passes else ["preflight_disk_gb"])
 
 
@@ -76,8 +76,8 @@ def test_existing_data_counts_toward_the_required_disk_space(free_gb, held_gb, f
     ],
 )
 def test_an_existing_database_has_a_lower_free_space_minimum(free_gb, held_gb, variables):
-    found = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB), database=True)
-    findings = check(found, replace(WANTED, running_gb=5, read_share=0.0))
+    host_facts = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB), database=True)
+    findings = check(host_facts, replace(WANTED, running_gb=5, read_share=0.0))
     assert [f.variable for f in findings] == variables
 
 
@@ -89,8 +89,8 @@ def test_the_disk_finding_shows_the_mount_and_the_available_and_required_space()
 
 
 def test_a_host_without_mongodb_needs_no_disk_and_any_processor():
-    found = replace(GOOD, free=0, machine="aarch64")
-    assert check(found, replace(WANTED, roles=("engines", "webserver"))) == []
+    host_facts = replace(GOOD, free=0, machine="aarch64")
+    assert check(host_facts, replace(WANTED, roles=("engines", "webserver"))) == []
 
 
 @pytest.mark.parametrize(
@@ -119,8 +119,8 @@ def test_the_mongodb_working_set_is_the_indexes_plus_a_share_of_the_data(held, i
 
 
 def test_a_working_set_larger_than_memory_warns_and_does_not_refuse():
-    found = replace(GOOD, held=50 * GB, indexes=9 * GB)
-    (finding,) = check(found, WANTED)
+    host_facts = replace(GOOD, held=50 * GB, indexes=9 * GB)
+    (finding,) = check(host_facts, WANTED)
     assert finding.level == "warning"
     assert finding.variable == "preflight_read_share"
     assert finding.needed.startswith("13.1 GB")

@@ -40,8 +40,8 @@ def make(module, folder):
     ) -> dict[str, Any]:
         asked = {"folder": str(folder), "hosts": hosts or HOSTS, **given}
         params = {name: option.get("default") for name, option in module.ARGUMENTS.items()} | asked
-        found: dict[str, Any] = module.ours(params, datetime.now(UTC) + later, check_mode=check)
-        return found
+        module_result: dict[str, Any] = module.ours(params, datetime.now(UTC) + later, check_mode=check)
+        return module_result
 
     return run
 
@@ -187,9 +187,9 @@ def test_a_certificate_lasts_no_longer_than_its_authority(make, folder):
 
 def test_a_certificate_with_a_mismatched_key_is_reissued(make, folder):
     make()
-    found = texts(folder)
-    certificate = found["n1.pem"].partition("-----BEGIN PRIVATE")[0]
-    key = "-----BEGIN PRIVATE" + found["n2.pem"].partition("-----BEGIN PRIVATE")[2]
+    contents = texts(folder)
+    certificate = contents["n1.pem"].partition("-----BEGIN PRIVATE")[0]
+    key = "-----BEGIN PRIVATE" + contents["n2.pem"].partition("-----BEGIN PRIVATE")[2]
     (folder / "n1.pem").write_text(certificate + key)
     assert make()["steps"] == ["make the certificate of n1: its key does not match"]
 
@@ -282,17 +282,17 @@ def give(module, make, folder):
         }
         asked = {"folder": "/none", "hosts": HOSTS, "ca_file": str(folder / "ca.pem"), "given": files | (given or {})}
         params = {name: option.get("default") for name, option in module.ARGUMENTS.items()} | asked | more
-        found: dict[str, Any] = module.theirs(params, datetime.now(UTC) + later)
-        return found
+        module_result: dict[str, Any] = module.theirs(params, datetime.now(UTC) + later)
+        return module_result
 
     return run
 
 
 def test_valid_supplied_certificates_are_used_and_none_is_generated(give, folder):
     before = texts(folder)
-    found = give()
-    assert (found["changed"], found["notes"]) == (False, [])
-    assert set(found["certificates"]) == set(HOSTS)
+    module_result = give()
+    assert (module_result["changed"], module_result["notes"]) == (False, [])
+    assert set(module_result["certificates"]) == set(HOSTS)
     assert texts(folder) == before
 
 

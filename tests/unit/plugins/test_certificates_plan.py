@@ -67,8 +67,8 @@ def test_adding_a_host_plans_only_its_own_certificate():
 
 def test_only_a_rebuilt_host_gets_a_new_certificate():
     asked = replace(ASKED, blank=frozenset({"n2"}))
-    found = plan({"n1": NAMES, "n2": NAMES}, {"n1": GOOD, "n2": GOOD}, "ours", asked)
-    assert found == [Step("n2", "its host is new")]
+    steps = plan({"n1": NAMES, "n2": NAMES}, {"n1": GOOD, "n2": GOOD}, "ours", asked)
+    assert steps == [Step("n2", "its host is new")]
 
 
 def test_a_host_removed_from_the_inventory_is_ignored():
@@ -106,9 +106,9 @@ def test_each_defect_of_a_supplied_certificate_is_reported(leaf, problem):
 
 def test_all_certificate_problems_are_reported_together():
     bad = replace(GOOD, matches=False, issuer="", ends=NOW)
-    found = problems({"n1": NAMES, "n2": NAMES}, {"n1": bad, "n2": bad}, NOW)
-    assert len(found) == 6
-    assert {line.partition(":")[0] for line in found} == {"n1", "n2"}
+    reported_problems = problems({"n1": NAMES, "n2": NAMES}, {"n1": bad, "n2": bad}, NOW)
+    assert len(reported_problems) == 6
+    assert {line.partition(":")[0] for line in reported_problems} == {"n1", "n2"}
 
 
 def test_a_valid_supplied_certificate_has_no_problems():

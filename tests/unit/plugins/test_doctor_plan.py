@@ -21,7 +21,7 @@ def test_healthy_hosts_produce_no_findings():
 
 
 def test_findings_are_deduplicated_and_ordered_by_priority():
-    found = merged(
+    findings = merged(
         {
             "a": answer(("degraded", "queue q", "1200 messages wait", ""), ("warning", "host a", "full soon", "")),
             "b": answer(
@@ -31,7 +31,7 @@ def test_findings_are_deduplicated_and_ordered_by_priority():
             ),
         }
     )
-    assert text(found).splitlines() == [
+    assert text(findings).splitlines() == [
         "1. [degraded] the disk: is full (from b)",
         "2. [down] mongodb: is FATAL (from b)",
         "   do, on b: service mongodb start",
@@ -41,14 +41,14 @@ def test_findings_are_deduplicated_and_ordered_by_priority():
 
 
 def test_unreachable_hosts_are_listed_first():
-    found = merged(
+    findings = merged(
         {
             "a": answer(("down", "the API", "is away", "")),
             "b": {"unreachable": True, "msg": "No route to host"},
             "c": {"rc": 2, "stdout": "", "stderr": "error: doctor: no such command\nusage: …"},
         }
     )
-    assert [(each["where"], each["what"]) for each in found] == [
+    assert [(finding["where"], finding["what"]) for finding in findings] == [
         ("host b", "cannot be reached: No route to host"),
         ("host c", "cannot run canopsis doctor: error: doctor: no such command"),
         ("the API", "is away"),
@@ -59,10 +59,10 @@ def test_an_unreachable_server_is_shown_as_an_effect_of_its_own_hosts_finding():
     web = ("degraded", "web server https://b.example:8082", "refused", "")
     missed = [("degraded", f"mongodb on {host}.example:27017", "does not answer", "") for host in "bc"]
     stopped = ("degraded", "webserver", "is STOPPED", "service webserver start")
-    found = merged(
+    findings = merged(
         {"a": answer(web, *missed), "b": answer(stopped, web), "c": {"unreachable": True, "msg": "No route"}}
     )
-    assert [(each["where"], each["effects"]) for each in found] == [
+    assert [(finding["where"], finding["effects"]) for finding in findings] == [
         ("host c", ["mongodb on c.example:27017: does not answer"]),
         ("webserver", ["web server https://b.example:8082: refused"]),
         ("mongodb on b.example:27017", []),

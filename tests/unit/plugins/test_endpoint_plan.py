@@ -28,9 +28,9 @@ def test_a_url_is_parsed_into_hosts_and_credentials(url, kind, expected):
 
 
 def test_mongodb_url_options_are_parsed():
-    found = parse("mongodb://d1/db?replicaSet=rs&authSource=people&tls=true", "mongodb")
-    assert found["options"] == {"replicaSet": "rs", "authSource": "people", "tls": "true"}
-    assert found["tls"] is True
+    endpoint = parse("mongodb://d1/db?replicaSet=rs&authSource=people&tls=true", "mongodb")
+    assert endpoint["options"] == {"replicaSet": "rs", "authSource": "people", "tls": "true"}
+    assert endpoint["tls"] is True
 
 
 @pytest.mark.parametrize(
@@ -107,12 +107,12 @@ def test_an_unencoded_password_never_appears_in_the_error(scheme, kind, password
 def test_error_messages_quote_no_part_of_the_url(url):
     with pytest.raises(ValueError, match=r"; use |%") as refused:
         parse(url, "amqp")
-    assert not any(each in str(refused.value) for each in ("xsecret", "'se'", "hidden", "99999", "b1"))
+    assert not any(fragment in str(refused.value) for fragment in ("xsecret", "'se'", "hidden", "99999", "b1"))
 
 
 @pytest.mark.parametrize(
     "password", ['a"b', "p@ss", ":", "/", "#?", "a b", "%41", "$HOME;", "back\\slash", "é", "12#34"]
 )
 def test_any_percent_encoded_password_is_accepted(password):
-    found = parse(f"amqp://user:{quote(password, safe='')}@b1", "amqp")
-    assert found["password"] == password
+    endpoint = parse(f"amqp://user:{quote(password, safe='')}@b1", "amqp")
+    assert endpoint["password"] == password

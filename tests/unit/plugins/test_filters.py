@@ -127,8 +127,8 @@ def test_inventory_names_are_compared_with_those_of_the_running_site(filters):
 
 
 def test_an_unreachable_host_is_reported_as_a_finding(filters):
-    found = {"host": "b", "level": "error"}
-    assert filters["canopsis_reach_findings"]({"findings": [found]}, "b", {}) == [found]
+    finding = {"host": "b", "level": "error"}
+    assert filters["canopsis_reach_findings"]({"findings": [finding]}, "b", {}) == [finding]
     (row,) = filters["canopsis_reach_findings"]({"unreachable": True, "msg": "timed out"}, "b", {})
     assert (row["host"], row["level"], row["variable"]) == ("b", "error", "ansible_host")
 

@@ -17,7 +17,7 @@ GOOD = HostReport({"healthy": True, "problems": []}, MEMBERS, CLUSTER, [QUEUE])
 
 def found(report: HostReport, wanted: ExpectedMembers = WANTED) -> list[tuple[str, str, str]]:
     """Return the host, check and text of each finding for a report from host a."""
-    return [(each.host, each.check, each.found) for each in check({"a": report}, wanted)]
+    return [(finding.host, finding.check, finding.found) for finding in check({"a": report}, wanted)]
 
 
 def test_a_site_with_healthy_services_and_clusters_has_no_finding():
@@ -27,7 +27,7 @@ def test_a_site_with_healthy_services_and_clusters_has_no_finding():
 def test_problems_are_warnings_on_a_healthy_host_and_errors_on_an_unhealthy_one():
     warned = replace(GOOD, status={"healthy": True, "problems": ["source x is silent"]})
     broken = replace(GOOD, status={"healthy": False, "problems": ["webserver is STOPPED"]})
-    assert [each.level for each in check({"a": warned, "b": broken}, WANTED)] == ["warning", "error"]
+    assert [finding.level for finding in check({"a": warned, "b": broken}, WANTED)] == ["warning", "error"]
 
 
 def test_an_engine_only_host_needs_no_database_or_broker_status():

@@ -11,16 +11,18 @@ LIMITS = SiteRequirements(clock_seconds=5, systems=("debian 12", "debian 13"))
 def site(*brokers: str, **changes: object) -> dict[str, HostFacts]:
     """Return good hosts n1, n2, …; ``changes`` are fields of n1."""
     names = {f"n{number}": (f"10.0.0.{number}",) for number in range(1, len(brokers) + 1)}
-    found = {name: HostFacts(names, 0.0, "debian 12", broker) for name, broker in zip(names, brokers, strict=True)}
+    facts_by_host = {
+        name: HostFacts(names, 0.0, "debian 12", broker) for name, broker in zip(names, brokers, strict=True)
+    }
     if changes:
         values: dict[str, object] = {"names": names, "offset": 0.0, "system": "debian 12", "broker": brokers[0]}
-        found["n1"] = HostFacts(**{**values, **changes})
-    return found
+        facts_by_host["n1"] = HostFacts(**{**values, **changes})
+    return facts_by_host
 
 
 def found(seen: dict[str, HostFacts], limits: SiteRequirements = LIMITS) -> list[tuple[str, str, str]]:
     """Return host, check and variable of each finding."""
-    return [(each.host, each.check, each.variable) for each in check(seen, limits)]
+    return [(finding.host, finding.check, finding.variable) for finding in check(seen, limits)]
 
 
 def test_consistently_configured_hosts_have_no_finding():
@@ -162,7 +164,7 @@ def test_duplicate_hostnames_are_rejected():
 )
 def test_a_host_name_that_resolves_outside_the_listen_addresses_is_rejected(own, listens, refused):
     limits = SiteRequirements(addresses={"n1": "n1"}, listens={"n1": listens})
-    checks = [each.variable for each in check({"n1": HostFacts({"n1": own} if own else {})}, limits)]
+    checks = [finding.variable for finding in check({"n1": HostFacts({"n1": own} if own else {})}, limits)]
     assert checks == (["canopsis_listen or /etc/hosts"] if refused else [])
 
 
@@ -178,7 +180,7 @@ def test_a_host_name_that_resolves_outside_the_listen_addresses_is_rejected(own,
 def test_changing_the_node_name_of_an_existing_broker_is_rejected(held, refused):
     limits = SiteRequirements(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
     told = check({"n1": HostFacts(nodes=held)}, limits)
-    assert [each.check for each in told] == (["node name"] if refused else [])
+    assert [finding.check for finding in told] == (["node name"] if refused else [])
     assert not told or told[0].found == "rabbit@Canopsis1, but the data here belongs to rabbit@canopsis1"
 
 
@@ -196,10 +198,12 @@ def test_a_name_that_differs_only_in_case_from_the_running_site_is_rejected(addr
     told = check(
         {"n1": HostFacts(known=known), "n2": HostFacts(known=known)}, SiteRequirements(addresses={"n1": address})
     )
-    assert [(each.host, each.check) for each in told] == ([("inventory", "name")] if refused else [])
+    assert [(finding.host, finding.check) for finding in told] == ([("inventory", "name")] if refused else [])
 
 
 def test_only_an_upgrade_may_run_during_an_unfinished_broker_migration():
     seen = {"a": HostFacts(broker="4.0", moving=True), "b": HostFacts(broker="3.10")}
-    assert [(each.host, each.needed) for each in check(seen, SiteRequirements())] == [("a", "run the upgrade again")]
+    assert [(finding.host, finding.needed) for finding in check(seen, SiteRequirements())] == [
+        ("a", "run the upgrade again")
+    ]
     assert check(seen, SiteRequirements(upgrading=True)) == []

@@ -191,13 +191,13 @@ BROKEN = [
 
 @pytest.mark.parametrize(("broken", "found", "needed"), [case[1:] for case in BROKEN], ids=[case[0] for case in BROKEN])
 def test_each_broken_inventory_gets_its_expected_message(broken, found, needed):
-    messages = [(each.found, each.needed) for each in check(broken) if each.level == "error"]
+    messages = [(finding.found, finding.needed) for finding in check(broken) if finding.level == "error"]
     assert messages
     assert any(found in said and needed in wanted for said, wanted in messages), messages
 
 
 def test_different_inventory_mistakes_give_different_messages():
-    messages = [frozenset((each.found, each.needed) for each in check(case[1])) for case in BROKEN]
+    messages = [frozenset((finding.found, finding.needed) for finding in check(case[1])) for case in BROKEN]
     # Two cases share a message, because the differing value may be a secret and is not shown.
     assert len(set(messages)) == len(BROKEN) - 1
 
@@ -209,7 +209,7 @@ def test_secrets_are_not_shown():
 
 
 def test_a_four_host_cluster_gives_a_warning_rather_than_an_error():
-    levels = {each.level for each in check(all_on(["a", "b", "c", "d"]))}
+    levels = {finding.level for finding in check(all_on(["a", "b", "c", "d"]))}
     assert levels == {"warning"}
 
 

@@ -342,8 +342,8 @@ def test_a_listener_running_from_the_prefix_belongs_to_the_site(module_of, monke
 
 @pytest.mark.parametrize(("owner", "ours"), [("root", False), ("canopsis", True)])
 def test_an_inaccessible_process_is_identified_by_its_owner(module_of, owner, ours):
-    found = module_of("canopsis_capacity")._listener(80, owner, None, Path("/opt/canopsis"), "canopsis")
-    assert (found.process, found.ours) == (f"a process of {owner}", ours)
+    listener = module_of("canopsis_capacity")._listener(80, owner, None, Path("/opt/canopsis"), "canopsis")
+    assert (listener.process, listener.ours) == (f"a process of {owner}", ours)
 
 
 # -- supervisor --

@@ -41,8 +41,8 @@ ModuleOf = Callable[[str], ModuleType]
 
 def documented(module: ModuleType) -> dict[str, Any]:
     """Return the documentation of a module."""
-    found: dict[str, Any] = yaml.safe_load(module.DOCUMENTATION)
-    return found
+    module_docs: dict[str, Any] = yaml.safe_load(module.DOCUMENTATION)
+    return module_docs
 
 
 def arguments(options: dict[str, Any], path: str = "") -> Iterator[tuple[str, dict[str, Any]]]:

@@ -34,15 +34,15 @@ def down(name: str) -> Node:
 
 
 def member(name: str, members: str = "abc", up: str = "", cluster: str = "canopsis") -> Node:
-    names = tuple(f"rabbit@{each}" for each in members)
-    alive = tuple(f"rabbit@{each}" for each in up or members)
+    names = tuple(f"rabbit@{host}" for host in members)
+    alive = tuple(f"rabbit@{host}" for host in up or members)
     return Node(f"rabbit@{name}", True, names, alive, cluster, 0, V310)
 
 
 def lines(*observed: Node, reset: tuple[str, ...] = ()) -> list[str]:
-    found = plan("canopsis", observed, reset)
-    assert found.refusal == ""
-    return [step.text() for step in found.steps]
+    cluster_plan = plan("canopsis", observed, reset)
+    assert cluster_plan.refusal == ""
+    return [step.text() for step in cluster_plan.steps]
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_quorum_queue_replicas_are_spread_across_the_nodes(observed, queues, ste
 
 def test_new_replicas_go_to_the_nodes_with_the_fewest():
     queues = quorum(one="ab", two="ab", three="ab", four="ab")
-    taken = plan_replica_growth(queues, [f"rabbit@{each}" for each in "abcd"])
+    taken = plan_replica_growth(queues, [f"rabbit@{host}" for host in "abcd"])
     assert {node: len(names) for node, names in taken.items()} == {"rabbit@c": 2, "rabbit@d": 2}
     assert plan_replica_growth(QueueReplicas(), ["rabbit@a"]) == {}
 
@@ -174,9 +174,9 @@ def test_two_standalone_nodes_with_queues_join_only_if_one_is_marked_for_reset()
     ],
 )
 def test_an_unsafe_cluster_state_gives_a_reason_and_no_steps(observed, words):
-    found = plan("canopsis", observed)
-    assert found.steps == ()
-    assert [word for word in words if word not in found.refusal] == []
+    cluster_plan = plan("canopsis", observed)
+    assert cluster_plan.steps == ()
+    assert [word for word in words if word not in cluster_plan.refusal] == []
 
 
 def test_nodes_with_different_minor_versions_can_form_a_cluster():
@@ -203,15 +203,15 @@ def test_the_plan_notes_members_that_are_down_or_not_in_the_inventory():
     ],
 )
 def test_a_node_is_expelled_only_when_removal_is_safe(up, target, steps, word):
-    found = plan_removal(member("a", up=up), [target])
-    assert texts(found) == steps
-    assert word in found.refusal
-    assert bool(found.refusal) is bool(word)
+    removal_plan = plan_removal(member("a", up=up), [target])
+    assert texts(removal_plan) == steps
+    assert word in removal_plan.refusal
+    assert bool(removal_plan.refusal) is bool(word)
 
 
 def test_queues_get_replacement_replicas_before_a_node_is_removed():
-    found = plan_removal(member("a", "abcd"), ["rabbit@c"], quorum(one="abc", two="abd"))
-    assert texts(found) == [
+    removal_plan = plan_removal(member("a", "abcd"), ["rabbit@c"], quorum(one="abc", two="abd"))
+    assert texts(removal_plan) == [
         "grow 1 quorum queues to rabbit@d (through rabbit@a)",
         "shrink rabbit@c (through rabbit@a)",
         "expel rabbit@c (through rabbit@a)",
@@ -219,8 +219,8 @@ def test_queues_get_replacement_replicas_before_a_node_is_removed():
 
 
 def test_several_nodes_are_removed_one_at_a_time():
-    found = plan_removal(member("a", "abcde"), ["rabbit@d", "rabbit@e"], quorum(one="cde"))
-    assert texts(found) == [
+    removal_plan = plan_removal(member("a", "abcde"), ["rabbit@d", "rabbit@e"], quorum(one="cde"))
+    assert texts(removal_plan) == [
         "grow 1 quorum queues to rabbit@a (through rabbit@a)",
         "shrink rabbit@d (through rabbit@a)",
         "expel rabbit@d (through rabbit@a)",
@@ -275,10 +275,10 @@ LOSS = [down("a"), member("b", up="b"), down("c")]
     ],
 )
 def test_permanently_lost_nodes_are_removed_or_the_plan_explains_why_not(lost, queues, steps, word):
-    found = plan_loss(LOSS, [f"rabbit@{each}" for each in lost], queues)
-    assert texts(found) == steps
-    assert word in found.refusal
-    assert bool(found.refusal) is bool(word)
+    loss_plan = plan_loss(LOSS, [f"rabbit@{host}" for host in lost], queues)
+    assert texts(loss_plan) == steps
+    assert word in loss_plan.refusal
+    assert bool(loss_plan.refusal) is bool(word)
 
 
 def test_newer_brokers_keep_each_queue_that_has_a_surviving_replica():
@@ -346,8 +346,8 @@ SILENT = {("canopsis", "one"): ("rabbit@c",), ("canopsis", "two"): ("rabbit@a", 
 
 
 def test_replicas_that_do_not_run_are_revived_before_anything_else():
-    found = plan("canopsis", [member("a"), member("b"), member("c")], queues=QueueReplicas(HELD, silent=SILENT))
-    assert [step.text() for step in found.steps] == [
+    cluster_plan = plan("canopsis", [member("a"), member("b"), member("c")], queues=QueueReplicas(HELD, silent=SILENT))
+    assert [step.text() for step in cluster_plan.steps] == [
         "revive 1 quorum queues on rabbit@a (through rabbit@a)",
         "revive 2 quorum queues on rabbit@c (through rabbit@a)",
     ]

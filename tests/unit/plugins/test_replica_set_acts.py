@@ -265,10 +265,10 @@ def test_members_are_inspected_again_if_the_primary_steps_down_meanwhile(monkeyp
 @pytest.mark.parametrize("settled", [True, False])
 def test_member_states_are_returned_even_if_no_primary_is_elected(monkeypatch, settled):
     site, _server = played(LEADS)
-    found = [Member("a:1", set_name="canopsis", state="SECONDARY")]
+    members = [Member("a:1", set_name="canopsis", state="SECONDARY")]
     monkeypatch.setattr(site, "_settled", lambda: settled)
-    monkeypatch.setattr(site, "_look", lambda: list(found))
-    assert site.observed() == found
+    monkeypatch.setattr(site, "_look", lambda: list(members))
+    assert site.observed() == members
 
 
 def test_a_closed_port_gives_an_empty_hello_response():

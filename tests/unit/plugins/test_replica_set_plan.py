@@ -107,8 +107,8 @@ STEPS = [
 
 @pytest.mark.parametrize(("observed", "expected"), [row[1:] for row in STEPS], ids=[row[0] for row in STEPS])
 def test_the_plan_has_only_the_steps_needed_to_complete_the_replica_set(observed, expected):
-    found = plan("canopsis", observed)
-    assert (list(found.steps), found.refusal) == (expected, "")
+    replica_plan = plan("canopsis", observed)
+    assert (list(replica_plan.steps), replica_plan.refusal) == (expected, "")
 
 
 @pytest.mark.parametrize(("observed", "expected"), [row[1:] for row in STEPS], ids=[row[0] for row in STEPS])
@@ -147,16 +147,16 @@ REFUSALS = [
 
 @pytest.mark.parametrize(("observed", "why"), [row[1:] for row in REFUSALS], ids=[row[0] for row in REFUSALS])
 def test_a_refused_plan_has_a_reason_and_no_steps(observed, why):
-    found = plan("canopsis", observed)
-    assert why in found.refusal
-    assert found.steps == ()
+    replica_plan = plan("canopsis", observed)
+    assert why in replica_plan.refusal
+    assert replica_plan.steps == ()
 
 
 def test_a_member_missing_from_the_inventory_is_reported_but_not_removed():
-    found = plan("canopsis", [member("a:1", state="PRIMARY"), member("b:1")])
-    assert found.steps == ()
-    assert len(found.notes) == 1
-    assert found.notes[0].startswith("c:1 is still a member but in no inventory group")
+    replica_plan = plan("canopsis", [member("a:1", state="PRIMARY"), member("b:1")])
+    assert replica_plan.steps == ()
+    assert len(replica_plan.notes) == 1
+    assert replica_plan.notes[0].startswith("c:1 is still a member but in no inventory group")
 
 
 def test_the_plan_notes_an_even_member_count_and_unreachable_members():
@@ -220,8 +220,8 @@ FIVE = ("a:1", "b:1", "c:1", "d:1", "e:1")
     ],
 )
 def test_expulsion_removes_a_member_and_steps_a_primary_down_first(expelled, observed, expected):
-    found = plan_expulsion(expelled, observed)
-    assert (list(found.steps), found.refusal) == (expected, "")
+    expulsion_plan = plan_expulsion(expelled, observed)
+    assert (list(expulsion_plan.steps), expulsion_plan.refusal) == (expected, "")
 
 
 @pytest.mark.parametrize(
@@ -243,17 +243,19 @@ def test_expulsion_removes_a_member_and_steps_a_primary_down_first(expelled, obs
     ],
 )
 def test_an_unsafe_expulsion_is_refused(expelled, observed, why):
-    found = plan_expulsion(expelled, observed)
-    assert why in found.refusal
-    assert found.steps == ()
+    expulsion_plan = plan_expulsion(expelled, observed)
+    assert why in expulsion_plan.refusal
+    assert expulsion_plan.steps == ()
 
 
 def test_recovery_uses_the_survivor_with_the_newest_data():
     old = replace(member("a:1", FIVE), newest=(3, 100, 9))
     new = replace(member("b:1", FIVE), newest=(4, 90, 1))
-    found = plan_recovery([old, new, unreachable_member("c:1"), unreachable_member("d:1"), unreachable_member("e:1")])
-    assert found.steps == (Step("force", "b:1", members=("a:1", "b:1")),)
-    assert [note.split(" is")[0] for note in found.notes] == ["c:1", "d:1", "e:1"]
+    recovery_plan = plan_recovery(
+        [old, new, unreachable_member("c:1"), unreachable_member("d:1"), unreachable_member("e:1")]
+    )
+    assert recovery_plan.steps == (Step("force", "b:1", members=("a:1", "b:1")),)
+    assert [note.split(" is")[0] for note in recovery_plan.notes] == ["c:1", "d:1", "e:1"]
 
 
 @pytest.mark.parametrize(
@@ -270,15 +272,15 @@ def test_recovery_uses_the_survivor_with_the_newest_data():
     ],
 )
 def test_recovery_is_refused_unless_the_majority_is_lost(observed, why):
-    found = plan_recovery(observed)
-    assert why in found.refusal
-    assert found.steps == ()
+    recovery_plan = plan_recovery(observed)
+    assert why in recovery_plan.refusal
+    assert recovery_plan.steps == ()
 
 
 def test_a_set_with_a_primary_needs_no_recovery():
-    found = plan_recovery(LED)
-    assert (found.steps, found.refusal) == ((), "")
-    assert "nothing to recover" in found.notes[0]
+    recovery_plan = plan_recovery(LED)
+    assert (recovery_plan.steps, recovery_plan.refusal) == ((), "")
+    assert "nothing to recover" in recovery_plan.notes[0]
 
 
 def test_step_text_names_the_action_and_its_members():

@@ -19,10 +19,10 @@ TIERS = ("mongodb", "rabbitmq", "webserver")
 
 def states() -> list[State]:
     """Return the site before the rotation, in each step, and after it."""
-    found = [rotation.observe([], NEW, OLD)]
+    history = [rotation.observe([], NEW, OLD)]
     for step in (*rotation.STEPS, ""):
-        found.append(rotation.advance(found[-1], PARTS, step, 1000.0 * len(found)))
-    return found
+        history.append(rotation.advance(history[-1], PARTS, step, 1000.0 * len(history)))
+    return history
 
 
 WAITING, TRUST, SIGN, RETIRE, DONE = states()

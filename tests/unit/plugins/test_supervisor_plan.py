@@ -108,8 +108,8 @@ PATHS = ["etc/amqp2engines.conf", "etc/engines/worker.conf", "etc/engines/x.conf
 
 
 def test_files_about_to_be_written_count_as_added_or_changed_programs():
-    found = files().with_written(PATHS, UP)
-    assert (found.added, found.changed) == ({"engine-x", "collectd"}, {"engine-worker"})
-    assert plan([*BOTH, "engine-x"], "engine-*", found, UP, True) == Plan(
+    program_files = files().with_written(PATHS, UP)
+    assert (program_files.added, program_files.changed) == ({"engine-x", "collectd"}, {"engine-worker"})
+    assert plan([*BOTH, "engine-x"], "engine-*", program_files, UP, True) == Plan(
         replace=("engine-worker",), start=("engine-x",)
     )

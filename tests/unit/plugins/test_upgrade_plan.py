@@ -221,7 +221,7 @@ def test_an_interrupted_broker_migration_resumes_from_any_state():
     assert move([a, replace(b, broker=away), c]) == ("b", "a", "abc")
     assert move([a, new, c]) == ("b", "a", "ac")
     assert move([replace(a, packed=True, broker=away), new, c]) == ("", "", "ac")
-    assert move([replace(each, installed=TODAY | FOUR) for each in (a, b, c)]) == ("", "", "")
+    assert move([replace(host, installed=TODAY | FOUR) for host in (a, b, c)]) == ("", "", "")
     assert refusals(plan([a, new, replace(c, broker=away)])) == [("c", "RabbitMQ", "no answer")]
 
 

@@ -31,8 +31,8 @@ def resolve(t: float, value: int = 0) -> Step:
 
 
 def test_checks_record_steps_as_an_alarm_opens_worsens_and_recovers():
-    found = after(check(1, 1, "warm"), check(2, 2, "hot"), check(3, 0, "fine"), check(4, 3, "lost"))
-    assert summarise_steps(found) == [
+    entity = after(check(1, 1, "warm"), check(2, 2, "hot"), check(3, 0, "fine"), check(4, 3, "lost"))
+    assert summarise_steps(entity) == [
         (0, "stateinc", 1, "e1"),
         (0, "statusinc", 1, "e1"),
         (0, "stateinc", 2, "e2"),
@@ -41,33 +41,33 @@ def test_checks_record_steps_as_an_alarm_opens_worsens_and_recovers():
         (0, "stateinc", 3, "e4"),
         (0, "statusinc", 1, "e4"),
     ]
-    assert found.alarms[0].steps[0] == Step("stateinc", 1, "c.n", "warm", 1.0, "e1")
+    assert entity.alarms[0].steps[0] == Step("stateinc", 1, "c.n", "warm", 1.0, "e1")
     alarm = Alarm(True, 3, 1, "lost", created=1.0, updated=4.0, initial_output="warm", count=Count(4, 4))
-    assert replace(found.alarms[0], steps=()) == alarm
+    assert replace(entity.alarms[0], steps=()) == alarm
 
 
 def test_ok_opens_nothing_and_actions_need_an_alarm():
-    found = after(check(1, 0), *(event(kind, 2, author="x") for kind in ACTION_HANDLERS))
-    assert found.alarms == ()
+    entity = after(check(1, 0), *(event(kind, 2, author="x") for kind in ACTION_HANDLERS))
+    assert entity.alarms == ()
 
 
 def test_a_repeated_state_updates_the_output_without_adding_a_step():
-    found = after(check(1, 2), check(2, 2), check(3, 2, "worse"))
-    assert len(found.steps) == 2
-    assert (found.alarms[0].output, found.alarms[0].updated) == ("worse", 1.0)
+    entity = after(check(1, 2), check(2, 2), check(3, 2, "worse"))
+    assert len(entity.steps) == 2
+    assert (entity.alarms[0].output, entity.alarms[0].updated) == ("worse", 1.0)
 
 
 def test_a_late_check_changes_nothing():
-    found = after(check(5, 2), check(9, 1), check(7, 0, "late"))
-    assert [step[3] for step in summarise_steps(found)] == ["e5", "e5", "e9"]
-    assert found.alarms[0].output == "o"
+    entity = after(check(5, 2), check(9, 1), check(7, 0, "late"))
+    assert [step[3] for step in summarise_steps(entity)] == ["e5", "e5", "e9"]
+    assert entity.alarms[0].output == "o"
 
 
 def test_the_expected_check_count_is_a_range_because_repeats_may_be_lost():
     again = check(3, 2, "worse")
-    found = after(check(1, 2), check(2, 2), again, again, check(0, 1, "late"))
-    assert found.alarms[0].count == Count(2, 5)
-    assert [Count(n, n) for n in range(13) if found.alarms[0].count.allows(Count(n, n))] == [
+    entity = after(check(1, 2), check(2, 2), again, again, check(0, 1, "late"))
+    assert entity.alarms[0].count == Count(2, 5)
+    assert [Count(n, n) for n in range(13) if entity.alarms[0].count.allows(Count(n, n))] == [
         Count(n, n) for n in range(2, 11)
     ]
 
@@ -80,17 +80,17 @@ def test_a_duplicate_event_is_applied_once():
 def test_ack_and_ackremove_update_the_alarm_and_record_steps():
     words = {"author": "alice", "output": "looking"}
     events = (check(1, 2), event("ack", 2, **words), event("ack", 3, **words), event("ack", 4, author="bob"))
-    found = after(*events, event("ackremove", 5, author="bob"), event("ackremove", 6, author="bob"))
-    assert summarise_steps(found)[2:] == [(0, "ack", 2, "e2"), (0, "ack", 2, "e4"), (0, "ackremove", 2, "e5")]
+    entity = after(*events, event("ackremove", 5, author="bob"), event("ackremove", 6, author="bob"))
+    assert summarise_steps(entity)[2:] == [(0, "ack", 2, "e2"), (0, "ack", 2, "e4"), (0, "ackremove", 2, "e5")]
     assert after(*events).alarms[0].ack == Mark("bob", "", 4.0)
-    assert found.alarms[0].ack is None
+    assert entity.alarms[0].ack is None
 
 
 def test_a_cancellation_outlasts_a_recovery_but_not_the_next_problem():
-    found = after(
+    entity = after(
         check(1, 2), event("cancel", 2, author="x", output="no"), event("cancel", 3), check(4, 0), check(5, 1)
     )
-    assert summarise_steps(found)[2:] == [
+    assert summarise_steps(entity)[2:] == [
         (0, "cancel", 2, "e2"),
         (0, "statusinc", 4, "e2"),
         (0, "statedec", 0, "e4"),
@@ -98,62 +98,62 @@ def test_a_cancellation_outlasts_a_recovery_but_not_the_next_problem():
         (0, "statusdec", 1, "e5"),
         (0, "uncancel", 1, "e5"),
     ]
-    assert found.alarms[0].cancel is None
+    assert entity.alarms[0].cancel is None
 
 
 @pytest.mark.parametrize(("until_ok", "ended"), [(False, ["ackremove", "uncancel"]), (True, ["uncancel"])])
 def test_a_worse_state_clears_operator_actions_taken_at_a_lower_severity(until_ok, ended):
     at_critical = check(1, 2), event("snooze", 2, duration=60)
     at_unknown = check(3, 3), event("ack", 4, until_ok=until_ok), event("cancel", 5)
-    found = after(*at_critical, *at_unknown, check(6, 1), check(7, 2))
-    assert [(kind, e) for _, kind, _, e in summarise_steps(found)][-len(ended) - 1 :] == [
+    entity = after(*at_critical, *at_unknown, check(6, 1), check(7, 2))
+    assert [(kind, e) for _, kind, _, e in summarise_steps(entity)][-len(ended) - 1 :] == [
         (kind, "e7") for kind in ("statusdec", *ended)
     ]
-    assert found.alarms[0].snooze is not None
+    assert entity.alarms[0].snooze is not None
 
 
 def test_an_operator_sets_the_state_until_a_check_is_ok():
     minor = event("changestate", 2, author="x", state=1, output="minor")
-    found = after(check(1, 2), minor, event("changestate", 3, author="y", state=1), check(4, 3, "bad"))
-    assert summarise_steps(found)[2:] == [(0, "changestate", 1, "e2")]
-    alarm = found.alarms[0]
+    entity = after(check(1, 2), minor, event("changestate", 3, author="y", state=1), check(4, 3, "bad"))
+    assert summarise_steps(entity)[2:] == [(0, "changestate", 1, "e2")]
+    alarm = entity.alarms[0]
     assert (alarm.state, alarm.updated, alarm.output, alarm.lock) == (1, 2.0, "bad", Mark("x", "minor", 2.0))
-    found = found.take(check(5, 0)).take(check(6, 3))
-    assert summarise_steps(found)[3:] == [
+    entity = entity.take(check(5, 0)).take(check(6, 3))
+    assert summarise_steps(entity)[3:] == [
         (0, "statedec", 0, "e5"),
         (0, "statusdec", 0, "e5"),
         (0, "stateinc", 3, "e6"),
         (0, "statusinc", 1, "e6"),
     ]
-    assert found.alarms[0].lock is None
+    assert entity.alarms[0].lock is None
 
 
 def test_a_state_manually_set_to_ok_overrides_later_checks():
-    found = after(check(1, 2), event("changestate", 2, state=0), check(3, 2), event("changestate", 4, state=1))
-    assert summarise_steps(found)[2:] == [(0, "changestate", 0, "e2"), (0, "statusdec", 0, "e2")]
-    assert (found.alarms[0].state, found.alarms[0].status) == (0, 0)
+    entity = after(check(1, 2), event("changestate", 2, state=0), check(3, 2), event("changestate", 4, state=1))
+    assert summarise_steps(entity)[2:] == [(0, "changestate", 0, "e2"), (0, "statusdec", 0, "e2")]
+    assert (entity.alarms[0].state, entity.alarms[0].status) == (0, 0)
 
 
 def test_an_operator_can_snooze_and_unsnooze_an_alarm():
     snooze = event("snooze", 2, author="x", output="later", duration=600.5)
-    found = after(check(1, 2), event("unsnooze", 1.5), snooze, event("snooze", 3, duration=9.0))
-    assert summarise_steps(found)[2:] == [(0, "snooze", 602, "e2")]
-    assert found.alarms[0].snooze == Snooze("x", "later", 2.0, 602.5)
-    found = found.take(event("unsnooze", 4))
-    assert summarise_steps(found)[3:] == [(0, "unsnooze", 2, "e4")]
-    assert found.alarms[0].snooze is None
+    entity = after(check(1, 2), event("unsnooze", 1.5), snooze, event("snooze", 3, duration=9.0))
+    assert summarise_steps(entity)[2:] == [(0, "snooze", 602, "e2")]
+    assert entity.alarms[0].snooze == Snooze("x", "later", 2.0, 602.5)
+    entity = entity.take(event("unsnooze", 4))
+    assert summarise_steps(entity)[3:] == [(0, "unsnooze", 2, "e4")]
+    assert entity.alarms[0].snooze is None
 
 
 def test_tickets_and_comments_are_kept():
     declared = event("declareticket", 2, author="x", output="told them", ticket="", ticket_system="desk")
     known = event("assocticket", 3, author="x", output="here", ticket="T-1", ticket_url="https://desk.example/1")
-    found = after(check(1, 2), declared, known, event("comment", 4, author="y", output="hm"))
-    assert [(step.type, step.message) for _, step in found.steps[2:]] == [
+    entity = after(check(1, 2), declared, known, event("comment", 4, author="y", output="hm"))
+    assert [(step.type, step.message) for _, step in entity.steps[2:]] == [
         ("declareticket", "told them"),
         ("assocticket", "T-1: here"),
         ("comment", "hm"),
     ]
-    alarm = found.alarms[0]
+    alarm = entity.alarms[0]
     tickets = (
         Ticket("x", "told them", 2.0, system="desk"),
         Ticket("x", "here", 3.0, "T-1", url="https://desk.example/1"),
@@ -164,16 +164,16 @@ def test_tickets_and_comments_are_kept():
 
 
 def test_an_action_on_another_alarm_does_nothing():
-    found = replace(after(check(1, 2)), ids=("one", "two"))
-    assert len(found.take(event("comment", 2, output="?", alarm_id="two")).steps) == 2
-    named = found.take(event("comment", 2, output="!", alarm_id="one"))
+    entity = replace(after(check(1, 2)), ids=("one", "two"))
+    assert len(entity.take(event("comment", 2, output="?", alarm_id="two")).steps) == 2
+    named = entity.take(event("comment", 2, output="!", alarm_id="one"))
     assert (len(named.steps), named.applied) == (3, {"e2"})
 
 
 def test_step_times_never_go_backwards():
-    found = after(check(5, 2), event("comment", 9, output="from a clock ahead"), event("ack", 7), check(8, 3))
-    assert [step.t for _, step in found.steps[2:]] == [9.0, 9.0, 9.0]
-    assert found.alarms[0].ack == Mark("c.n", "", 9.0)
+    entity = after(check(5, 2), event("comment", 9, output="from a clock ahead"), event("ack", 7), check(8, 3))
+    assert [step.t for _, step in entity.steps[2:]] == [9.0, 9.0, 9.0]
+    assert entity.alarms[0].ack == Mark("c.n", "", 9.0)
 
 
 @pytest.mark.parametrize(
@@ -290,11 +290,11 @@ def test_alarms_that_match_the_model_have_no_differences():
 @pytest.mark.parametrize("fault", FAULTS)
 def test_incorrect_steps_are_detected_and_described(fault):
     change, count, text = FAULTS[fault]
-    found = differences(EVENTS, with_steps(after(*EVENTS), change).alarms, Delays())
-    assert {name: getattr(found, name) for name in compare.COUNTS if getattr(found, name)} == (
+    comparison = differences(EVENTS, with_steps(after(*EVENTS), change).alarms, Delays())
+    assert {name: getattr(comparison, name) for name in compare.COUNTS if getattr(comparison, name)} == (
         {"lost": 2} if fault == "a lost event" else {count: 1}
     )
-    assert text in found.texts[0]
+    assert text in comparison.texts[0]
 
 
 @pytest.mark.parametrize(
@@ -319,9 +319,9 @@ def test_incorrect_steps_are_detected_and_described(fault):
 )
 def test_an_incorrect_alarm_field_is_detected(fields):
     (alarm,) = after(*EVENTS).alarms
-    found = differences(EVENTS, [replace(alarm, **fields)], Delays())
-    assert found.wrong == 1
-    assert next(iter(fields)) in found.texts[0]
+    comparison = differences(EVENTS, [replace(alarm, **fields)], Delays())
+    assert comparison.wrong == 1
+    assert next(iter(fields)) in comparison.texts[0]
 
 
 def test_an_extra_alarm_is_detected():
@@ -341,7 +341,7 @@ def test_a_step_recorded_in_the_wrong_alarm_counts_as_out_of_order():
 
 
 def logged(*events: Event) -> list[Event]:
-    return [{**each, "_id": each["event_id"]} for each in events]
+    return [{**event, "_id": event["event_id"]} for event in events]
 
 
 def test_a_log_with_each_event_once_has_no_differences():
@@ -359,9 +359,9 @@ def test_a_log_with_each_event_once_has_no_differences():
     ],
 )
 def test_an_incorrect_event_log_is_detected_and_described(seen, count, text):
-    found = compare.compare_log(NAME, EVENTS, logged(*seen))
-    assert {name: getattr(found, name) for name in compare.COUNTS if getattr(found, name)} == {count: 1}
-    assert text in found.texts[0]
+    comparison = compare.compare_log(NAME, EVENTS, logged(*seen))
+    assert {name: getattr(comparison, name) for name in compare.COUNTS if getattr(comparison, name)} == {count: 1}
+    assert text in comparison.texts[0]
 
 
 def test_an_incorrect_action_outcome_is_detected():
@@ -369,10 +369,10 @@ def test_an_incorrect_action_outcome_is_detected():
     must = explain.explain(events, [], Delays())
     told = logged(events[0], {**events[1], "outcome": "applied"}, {**events[2], "outcome": "acknowledged already"})
     assert not compare.compare_outcomes(NAME, must, told)
-    found = compare.compare_outcomes(
+    comparison = compare.compare_outcomes(
         NAME, must, [told[0], told[1] | {"outcome": "?"}, told[2] | {"outcome": "applied"}]
     )
-    assert found.texts == (
+    assert comparison.texts == (
         f"{NAME}: outcome of event e2 is '?', it changed the alarm",
         f"{NAME}: outcome of event e3 is 'applied', it did not change the alarm",
     )

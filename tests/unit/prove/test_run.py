@@ -45,13 +45,13 @@ def test_the_same_seed_gives_the_same_plan():
 
 @pytest.mark.parametrize("seed", range(20))
 def test_generated_scripts_have_the_requested_events_and_entities(seed):
-    found = plan.scripts(Random(seed), "p", 203, 10)
-    turns = [turn for script in found for turn in script.turns]
-    assert 203 <= len(turns) <= 203 + len(found)
-    assert len({script.entity_id for script in found}) == 10
+    scripts = plan.scripts(Random(seed), "p", 203, 10)
+    turns = [turn for script in scripts for turn in script.turns]
+    assert 203 <= len(turns) <= 203 + len(scripts)
+    assert len({script.entity_id for script in scripts}) == 10
     new = [turn.event["event_id"] for turn in turns if turn.how != "again"]
     assert len(set(new)) == len(new)
-    for script in found:
+    for script in scripts:
         assert script.turns[0].event["state"] != plan.OK
         assert script.turns[0].how == "new"
         assert {entity_of(turn.event) for turn in (*script.turns, script.closing)} == {script.entity_id}
@@ -66,21 +66,21 @@ def test_a_large_plan_covers_every_event_type_and_late_and_repeated_events():
 
 
 def test_each_sender_owns_its_entities_and_sends_their_events_in_order():
-    found = plan.scripts(Random(1), "p", 100, 10)
-    lanes = plan.lanes(Random(1), "p", found, 3)
+    scripts = plan.scripts(Random(1), "p", 100, 10)
+    lanes = plan.lanes(Random(1), "p", scripts, 3)
     owners = [{place.script for request in lane for place in places(request)} for lane in lanes]
     assert sorted(index for owner in owners for index in owner) == list(range(10))
     for lane in lanes:
         assert all(len({place.script for place in places(request)}) == len(places(request)) for request in lane)
         for script in owners[lanes.index(lane)]:
             turns = [place.turn for request in lane for place in places(request) if place.script == script]
-            assert turns == list(range(len(found[script].turns)))
+            assert turns == list(range(len(scripts[script].turns)))
     assert {len(places(request)) for lane in lanes for request in lane} >= {1, 2, 3}
     bulks = [(lane, request) for lane in range(3) for request in lanes[lane] if isinstance(request, BulkAction)]
     assert [set(request.scripts) for _, request in bulks] == [owners[lane] for lane, _ in bulks]
     assert len({request.task_id for _, request in bulks}) == len(bulks) == 6
-    seeds = [plan.lanes(Random(seed), "p", found, 3) for seed in range(20)]
-    actions = {each.action for made in seeds for lane in made for each in lane if isinstance(each, BulkAction)}
+    seeds = [plan.lanes(Random(seed), "p", scripts, 3) for seed in range(20)]
+    actions = {request.action for made in seeds for lane in made for request in lane if isinstance(request, BulkAction)}
     assert actions == ACTION_HANDLERS.keys()
 
 
@@ -105,8 +105,8 @@ def test_timestamps_increase_except_for_late_and_repeated_checks():
     site = FakeSite()
     turns = [turn(1), turn(2), turn(3, "late"), turn(1, "again"), turn(4)]
     sending = sender(site, *turns)
-    for each in turns:
-        sending.send([(0, each)])
+    for next_turn in turns:
+        sending.send([(0, next_turn)])
     first, second, late, again, last = [events[0]["timestamp"] for events in site.posts]
     assert late < first - 30
     assert again == first == NOW - MAX_CLOCK_SKEW
@@ -242,9 +242,9 @@ def test_a_bulk_action_event_takes_its_timestamp_from_the_event_log():
     (first, second) = [event for _, event in asked.events()]
     assert (first["duration"], first["output"], first["author"]) == (2.5, "", "me")
     both = [{"_id": "t1.0", "timestamp": 5.0}, {"_id": "t1.1", "timestamp": 6.0}]
-    assert [each["timestamp"] for each in bulk.complete([first, second], both)] == [5.0, 6.0]
-    assert [each["timestamp"] for each in bulk.complete([first, second], both[:1])] == [5.0]
-    assert [each["timestamp"] for each in bulk.complete([first, second], [])] == [None]
+    assert [event["timestamp"] for event in bulk.complete([first, second], both)] == [5.0, 6.0]
+    assert [event["timestamp"] for event in bulk.complete([first, second], both[:1])] == [5.0]
+    assert [event["timestamp"] for event in bulk.complete([first, second], [])] == [None]
 
 
 # --- fault injection
@@ -353,11 +353,13 @@ def test_faults_target_only_programs_on_this_host():
 
 
 def test_each_fault_gets_its_own_round_before_random_combinations():
-    found: list[Strike] = [Command(name, "true", "true") for name in "abc"]
-    alone = [outages.plan_strike_groups(Random(1), found, number, 4.0) for number in range(3)]
+    commands: list[Strike] = [Command(name, "true", "true") for name in "abc"]
+    alone = [outages.plan_strike_groups(Random(1), commands, number, 4.0) for number in range(3)]
     assert [[strike.name for strike in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
     later = [
-        volley for number in range(3, 60) for volley in outages.plan_strike_groups(Random(number), found, number, 4.0)
+        volley
+        for number in range(3, 60)
+        for volley in outages.plan_strike_groups(Random(number), commands, number, 4.0)
     ]
     assert {len(volley.strikes) for volley in later} == {1, 2}
     assert all(0 <= volley.lasting <= 4 for volley in later)
@@ -394,17 +396,17 @@ def proof(site: FakeSite, strike: Recorded, options: Options = OPTIONS, problems
 
 def test_a_correct_site_passes_every_round():
     site, strike = FakeSite([BUSY, AWAY], lies=True), Recorded("cut")
-    found = proof(site, strike)
-    rounds = list(found.rounds())
-    assert [not each.differences for each in rounds] == [True, True]
+    proof_run = proof(site, strike)
+    rounds = list(proof_run.rounds())
+    assert [not proof_round.differences for proof_round in rounds] == [True, True]
     assert rounds[0].strikes.startswith("cut ")
-    assert sum(each.retries for each in rounds) == 2
+    assert sum(proof_round.retries for proof_round in rounds) == 2
     accepted = sum(map(len, site.posts)) - sum(map(len, site.unanswered))
     by_tasks = sum(task["total"] for task in site.tasks.values())
     assert by_tasks
-    assert sum(each.events for each in rounds) == accepted + by_tasks
-    assert not found.again()
-    assert found.end() == []
+    assert sum(proof_round.events for proof_round in rounds) == accepted + by_tasks
+    assert not proof_run.again()
+    assert proof_run.end() == []
     assert {entity.alarms[-1].state for entity in site.entities.values()} == {0}
     assert strike.notes[:2] == ["begin", "end"]
 
@@ -419,8 +421,8 @@ def swapped(entity: Entity) -> Entity:
 
 @pytest.mark.parametrize(("spoil", "count"), [(lost, "lost"), (doubled, "doubled"), (swapped, "disordered")])
 def test_lost_duplicated_and_reordered_events_are_detected(spoil, count):
-    found = proof(FakeSite(spoil=spoil), Recorded("cut"))
-    first = next(found.rounds())
+    proof_run = proof(FakeSite(spoil=spoil), Recorded("cut"))
+    first = next(proof_run.rounds())
     assert getattr(first.differences, count) == 5
     assert first.differences
 
@@ -428,8 +430,8 @@ def test_lost_duplicated_and_reordered_events_are_detected(spoil, count):
 def test_a_permanent_difference_ends_the_round_without_waiting(monkeypatch):
     monkeypatch.setattr(run, "_PERMANENT_AFTER_SECONDS", 0.05)
     site, begin = FakeSite(spoil=doubled), time.monotonic()
-    found = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0))
-    assert next(found.rounds()).differences.doubled == 2
+    proof_run = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0))
+    assert next(proof_run.rounds()).differences.doubled == 2
     assert time.monotonic() - begin < 300
 
 
@@ -441,51 +443,51 @@ def test_a_transient_difference_is_resolved_by_reading_again(monkeypatch):
         return shown.pop()(entity) if shown else entity
 
     site = FakeSite(spoil=spoil)
-    (found,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0)).rounds()
-    assert not found.differences
+    (proof_round,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0)).rounds()
+    assert not proof_round.differences
     assert shown == []
 
 
 def test_the_final_check_detects_data_lost_after_its_round():
     site = FakeSite()
-    found = proof(
+    proof_run = proof(
         site, Recorded("cut"), Options("p", rounds=1, events=20, entities=2, rate=10_000.0, freeze=0.02, patience=0.2)
     )
-    assert not any(each.differences for each in found.rounds())
+    assert not any(proof_round.differences for proof_round in proof_run.rounds())
     logged = sum(map(len, site.log.values()))
     site.log.clear()
-    assert found.again().lost == logged
+    assert proof_run.again().lost == logged
 
 
 def test_a_permanent_outage_fails_the_round():
     site = FakeSite([AWAY] * 10_000)
-    (found,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 0.2)).rounds()
-    assert found.differences.wrong >= 1
-    assert any("the API accepted no events" in text for text in found.differences.texts)
+    (proof_round,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 0.2)).rounds()
+    assert proof_round.differences.wrong >= 1
+    assert any("the API accepted no events" in text for text in proof_round.differences.texts)
 
 
 def test_a_failed_fault_injection_is_undone_and_open_alarms_are_closed():
     site, strike = FakeSite(), Recorded("cut", fails=True)
-    found = proof(site, strike, Options("p", rounds=1, events=80, entities=4, rate=1.0, freeze=0.02, patience=5.0))
+    proof_run = proof(site, strike, Options("p", rounds=1, events=80, entities=4, rate=1.0, freeze=0.02, patience=5.0))
     with pytest.raises(SiteError, match="cannot strike"):
-        next(found.rounds())
+        next(proof_run.rounds())
     assert strike.notes == ["begin", "end"]
-    assert found.end() == []
+    assert proof_run.end() == []
     assert {entity.alarms[-1].state for entity in site.entities.values() if entity.alarms} == {0}
 
 
 def test_the_keep_option_leaves_alarms_open():
     site = FakeSite()
-    found = proof(site, Recorded("cut"), Options("p", 1, 60, 5, 10_000.0, 0.02, 5.0, keep=True))
-    assert not any(each.differences for each in found.rounds())
-    assert found.end() == []
+    proof_run = proof(site, Recorded("cut"), Options("p", 1, 60, 5, 10_000.0, 0.02, 5.0, keep=True))
+    assert not any(proof_round.differences for proof_round in proof_run.rounds())
+    assert proof_run.end() == []
     assert {entity.alarms[-1].state for entity in site.entities.values()} != {0}
 
 
 def test_a_site_that_does_not_recover_is_reported(monkeypatch):
     monkeypatch.setattr(run, "_CRASH_REPORT_SECONDS", 0.0)
-    found = proof(FakeSite(), Recorded("cut"), problems=("mongodb is FATAL",))
-    assert found.end() == ["mongodb is FATAL"]
+    proof_run = proof(FakeSite(), Recorded("cut"), problems=("mongodb is FATAL",))
+    assert proof_run.end() == ["mongodb is FATAL"]
 
 
 # --- the report

@@ -42,7 +42,7 @@ def _reachable_functions(command: ModuleType) -> set[tuple[ModuleType, ast.Funct
             used = _global_value(module, node)
             if inspect.isfunction(used) and used.__module__.startswith("canopsis.cli."):
                 home = sys.modules[used.__module__]
-                pending += [(home, each) for each in _functions(home) if each.name == used.__name__]
+                pending += [(home, function) for function in _functions(home) if function.name == used.__name__]
     return reached
 
 
@@ -125,9 +125,9 @@ class _FunctionReader:
         if (question, name) in self._resolving:
             return set()
         self._resolving.add((question, name))
-        found = resolve(name)
+        resolved = resolve(name)
         self._resolving.remove((question, name))
-        return found
+        return resolved
 
     def _variable_fields(self, name: str) -> set[str]:
         fields = {field for value in self._assigned(name) for field in self.fields(value)}
@@ -179,16 +179,18 @@ class _FunctionReader:
             if (self._module, function.name) in self._path:
                 continue
             for call in _calls(function, self._function.name):
-                arguments = dict(zip(names, call.args, strict=False)) | {each.arg: each.value for each in call.keywords}
+                arguments = dict(zip(names, call.args, strict=False)) | {
+                    keyword.arg: keyword.value for keyword in call.keywords
+                }
                 if name in arguments:
                     yield _FunctionReader(self._module, function, path=self._path), arguments[name]
 
     def _callees(self, node: ast.expr) -> list[tuple[typing.Any, type | None]]:
         """Return our functions, methods or classes that ``node`` may stand for, each with the class that has it."""
-        found = [(_global_value(self._module, node), None)]
+        candidates = [(_global_value(self._module, node), None)]
         if isinstance(node, ast.Attribute):
-            found += [(getattr(cls, node.attr, None), cls) for cls in self._classes(node.value)]
-        return [(inspect.unwrap(callee), owner) for callee, owner in found if _is_ours(callee)]
+            candidates += [(getattr(cls, node.attr, None), cls) for cls in self._classes(node.value)]
+        return [(inspect.unwrap(callee), owner) for callee, owner in candidates if _is_ours(callee)]
 
     def _classes(self, node: ast.expr) -> set[type]:
         """Return our classes that ``node`` may be an instance of, or a collection of."""
@@ -209,8 +211,8 @@ class _FunctionReader:
         for node in ast.walk(self._function):
             match node:
                 case ast.arg(arg=declared) | ast.AnnAssign(target=ast.Name(id=declared)) if declared == name:
-                    names = (each.id for each in ast.walk(node.annotation or node) if isinstance(each, ast.Name))
-                    return {cls for each in names for cls in _classes_in(getattr(self._module, each, None))}
+                    names = (child.id for child in ast.walk(node.annotation or node) if isinstance(child, ast.Name))
+                    return {cls for class_name in names for cls in _classes_in(getattr(self._module, class_name, None))}
         return {cls for value in self._assigned(name) for cls in self._classes(value)}
 
 

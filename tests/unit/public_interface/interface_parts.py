@@ -45,7 +45,7 @@ def describe_openapi() -> Interface:
         for method, operation in operations.items():
             body = operation.get("requestBody", {})
             media_types = [*body.get("content", ()), *body.get("x-other-media-types", ())]
-            successes = {status: each for status, each in operation["responses"].items() if status < "400"}
+            successes = {status: response for status, response in operation["responses"].items() if status < "400"}
             interface[f"operation {operation['operationId']}"] = {
                 f"{method.upper()}:{path.rstrip('/') or '/'}",
                 *_operation_parameters(operation),
@@ -149,7 +149,7 @@ def describe_roles(checkout: Path) -> Interface:
     interface = {}
     for path in checkout.glob("roles/*/meta/argument_specs.yml"):
         role = path.parents[1]
-        defaults = "".join(each.read_text() for each in role.glob("defaults/*.yml"))
+        defaults = "".join(path.read_text() for path in role.glob("defaults/*.yml"))
         has_default = set(re.findall(r"^(\w+):", defaults, re.MULTILINE))
         for entry_point, spec in yaml.load(path.read_text(), yaml.CSafeLoader)["argument_specs"].items():
             required = {name for name, option in spec.get("options", {}).items() if option.get("required")}
@@ -199,10 +199,10 @@ def describe_python(checkout: Path) -> Interface:
                 module = import_module(name)
             # A release promises what it defined. Today, a name that the module imports keeps that promise too.
             offered = listed or (dir(module) if is_current else _defined_names(module))
-            names = {each for each in offered if hasattr(module, each) and not each.startswith("_")}
+            names = {attribute for attribute in offered if hasattr(module, attribute) and not attribute.startswith("_")}
             interface[f"python {name}"] = names
-            for each in names:
-                interface |= _describe_object(f"python {name}.{each}", getattr(module, each))
+            for attribute in names:
+                interface |= _describe_object(f"python {name}.{attribute}", getattr(module, attribute))
     return interface
 
 
@@ -221,8 +221,8 @@ def describe_store(checkout: Path) -> Interface:
             module = ".".join(path.relative_to(checkout).with_suffix("").parts).removesuffix(".__init__")
             offered += [(module, name) for name in re.findall(r"^def ([a-z]\w*)", path.read_text(), re.MULTILINE)]
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        found = {f"store {module}.{name}()": getattr(import_module(module), name, None) for module, name in offered}
-    return {subject: _parameters(function) for subject, function in found.items() if function is not None}
+        functions = {f"store {module}.{name}()": getattr(import_module(module), name, None) for module, name in offered}
+    return {subject: _parameters(function) for subject, function in functions.items() if function is not None}
 
 
 def _load_file(path: Path) -> ModuleType:
@@ -251,8 +251,8 @@ def _describe_object(subject: str, value: object) -> Interface:
     if not inspect.isclass(value):
         return {}
 
-    own_classes = [each for each in value.__mro__ if each.__module__.startswith("canopsis")]
-    attributes = {name for each in own_classes for name in _attributes(each) if not name.startswith("_")}
+    own_classes = [base for base in value.__mro__ if base.__module__.startswith("canopsis")]
+    attributes = {name for base in own_classes for name in _attributes(base) if not name.startswith("_")}
     interface = {subject: attributes}
     is_protocol = getattr(value, "_is_protocol", False)
     has_fields = dataclasses.is_dataclass(value) or hasattr(value, "__struct_fields__")
@@ -278,7 +278,9 @@ def _attributes(cls: type) -> set[str]:
 def _parameters(function: Callable[..., object], *, by_keyword_only: bool = False) -> set[str]:
     """Return ``2:name`` for a parameter that can be passed by position, and ``name`` for a keyword."""
     members = set()
-    parameters = (each for each in inspect.signature(function).parameters.values() if each.name != "self")
+    parameters = (
+        parameter for parameter in inspect.signature(function).parameters.values() if parameter.name != "self"
+    )
     for position, parameter in enumerate(parameters):
         if parameter.kind is parameter.VAR_POSITIONAL:
             members.add("*")

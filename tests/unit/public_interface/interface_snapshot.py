@@ -38,8 +38,8 @@ def describe(checkout: Path, release: str = "") -> Interface:
         describe_store,
     )
 
-    found = describe_openapi() | describe_commands(checkout) | describe_roles(checkout) | describe_python(checkout)
-    return found | describe_store(checkout) if release in ("", RELEASE_WITH_PUBLIC_STORE) else found
+    interface = describe_openapi() | describe_commands(checkout) | describe_roles(checkout) | describe_python(checkout)
+    return interface | describe_store(checkout) if release in ("", RELEASE_WITH_PUBLIC_STORE) else interface
 
 
 def describe_behaviour() -> Interface:
@@ -64,8 +64,8 @@ def find_breaks(released: Interface, current: Interface) -> list[str]:
         if subject not in current:
             breaks.append(f"{subject} is gone")
             continue
-        lost = sorted(each for each in members - current[subject] if not _is_relaxed(each, current[subject]))
-        newly_required = sorted(each[1:] for each in current[subject] - members if each.startswith(REQUIRED))
+        lost = sorted(member for member in members - current[subject] if not _is_relaxed(member, current[subject]))
+        newly_required = sorted(member[1:] for member in current[subject] - members if member.startswith(REQUIRED))
         if lost:
             breaks.append(f"{subject} has lost {' '.join(lost)}")
         if newly_required:
@@ -76,7 +76,7 @@ def find_breaks(released: Interface, current: Interface) -> list[str]:
 def _is_relaxed(member: str, members_today: set[str]) -> bool:
     """Whether ``member`` was a restriction that has been lifted: a requirement, or the choices of a flag."""
     flag, _, choice = member.partition("=")
-    takes_any_value = bool(choice) and not any(each.startswith(f"{flag}=") for each in members_today)
+    takes_any_value = bool(choice) and not any(member.startswith(f"{flag}=") for member in members_today)
     return member.startswith(REQUIRED) or takes_any_value
 
 

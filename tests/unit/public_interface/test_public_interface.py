@@ -97,13 +97,15 @@ def test_every_schema_has_a_declared_name():
 def test_renaming_a_handler_or_a_class_does_not_change_the_document():
     def renamed_handler(_call): ...
 
-    [original] = [each for each in ENDPOINTS if each.path == "/api/v1/tracking-receivers"]
+    [original] = [endpoint for endpoint in ENDPOINTS if endpoint.path == "/api/v1/tracking-receivers"]
     fields = [(field.name, field.type) for field in msgspec.structs.fields(original.answer)]
     # The new name is one that another schema has.
     renamed_class = msgspec.defstruct("Alarm", fields, namespace={"__doc__": original.answer.__doc__}, module=__name__)
     renamed = dataclasses.replace(original, handler=renamed_handler, answer=renamed_class)
 
-    assert document([renamed if each is original else each for each in ENDPOINTS], {}) == document(ENDPOINTS, {})
+    assert document([renamed if endpoint is original else endpoint for endpoint in ENDPOINTS], {}) == document(
+        ENDPOINTS, {}
+    )
 
 
 def test_the_id_of_a_new_operation_is_made_of_its_method_and_path():

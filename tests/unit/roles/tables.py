@@ -33,8 +33,8 @@ def load(role: str, part: str) -> Any:
 
 def options(role: str) -> dict[str, dict[str, Any]]:
     """Return the options of the role's main entry point."""
-    found: dict[str, dict[str, Any]] = load(role, "meta/argument_specs.yml")["argument_specs"]["main"]["options"]
-    return found
+    option_specs: dict[str, dict[str, Any]] = load(role, "meta/argument_specs.yml")["argument_specs"]["main"]["options"]
+    return option_specs
 
 
 def table(role: str) -> str:
@@ -52,8 +52,8 @@ def shown(name: str, defaults: dict[str, Any]) -> str:
         return "required"
     value = defaults[name]
     if isinstance(value, str) and "{{" in value:
-        found = re.fullmatch(r"\{\{ (\w+) \| default\(([^|{}]+)\) \}\}", value)
-        return f"`{found[1]}`, else `{found[2]}`" if found else "computed"
+        match = re.fullmatch(r"\{\{ (\w+) \| default\(([^|{}]+)\) \}\}", value)
+        return f"`{match[1]}`, else `{match[2]}`" if match else "computed"
     if isinstance(value, list) and value and isinstance(value[0], dict):
         return f"{len(value)} entries, see `defaults/main.yml`"
     return f"`{yaml.safe_dump(value, default_flow_style=True, width=1000).split(chr(10))[0]}`"

@@ -85,8 +85,8 @@ def test_passwords_with_special_characters_survive_templating(tmp_path, password
     for file in (model.AMQP, model.STORAGE):
         path = tmp_path / file.name
         path.write_text(written("environment", f"{file.name}.j2", {**OWN, **secrets}))
-        found = ini.require_valid(ini.read(path, file, file.name)).section("engines", file.name)
-        assert found["password"] == password
+        section = ini.require_valid(ini.read(path, file, file.name)).section("engines", file.name)
+        assert section["password"] == password
 
 
 @pytest.mark.parametrize("password", AWKWARD)
@@ -109,35 +109,35 @@ def test_the_broker_config_lowers_but_never_raises_the_open_file_limit(tmp_path,
 
 
 def test_managed_brokers_come_from_the_inventory_group():
-    found = sections("environment", "amqp.conf.j2", OWN)
-    assert found["master"] == {"hosts": "n1:5672,10.0.0.2:5672", "virtual_host": "canopsis", "heartbeat": "5"}
-    assert found["engines"] == {"userid": "engines", "password": "rabbitmq-engines"}
-    assert found["webserver"] == {"userid": "webserver", "password": "rabbitmq-webserver"}
+    config = sections("environment", "amqp.conf.j2", OWN)
+    assert config["master"] == {"hosts": "n1:5672,10.0.0.2:5672", "virtual_host": "canopsis", "heartbeat": "5"}
+    assert config["engines"] == {"userid": "engines", "password": "rabbitmq-engines"}
+    assert config["webserver"] == {"userid": "webserver", "password": "rabbitmq-webserver"}
 
 
 def test_external_brokers_come_from_the_url():
-    found = sections("environment", "amqp.conf.j2", THEIRS)
-    assert found["master"] == {"hosts": "b1:5671,b2:5671", "virtual_host": "their/host", "tls": "true"}
-    assert found["engines"] == found["webserver"] == {"userid": "site", "password": "am@qp"}
+    config = sections("environment", "amqp.conf.j2", THEIRS)
+    assert config["master"] == {"hosts": "b1:5671,b2:5671", "virtual_host": "their/host", "tls": "true"}
+    assert config["engines"] == config["webserver"] == {"userid": "site", "password": "am@qp"}
 
 
 def test_managed_database_hosts_come_from_the_inventory_group():
-    found = sections("environment", "storage.conf.j2", OWN)
+    config = sections("environment", "storage.conf.j2", OWN)
     expected = {"hosts": "n1:27017,10.0.0.2:27017", "replica_set": "canopsis", "database": "canopsis"}
-    assert found["master"] == expected
-    assert found["engines"] == {"username": "engines", "password": "mongodb-engines"}
+    assert config["master"] == expected
+    assert config["engines"] == {"username": "engines", "password": "mongodb-engines"}
 
 
 def test_external_database_hosts_come_from_the_url():
-    found = sections("environment", "storage.conf.j2", THEIRS)
-    assert found["master"] == {
+    config = sections("environment", "storage.conf.j2", THEIRS)
+    assert config["master"] == {
         "hosts": "d1:27017,d2:27018",
         "replica_set": "theirs",
         "database": "alarms",
         "tls": "true",
         "auth_source": "staff",
     }
-    assert found["engines"] == found["webserver"] == {"username": "people", "password": "mongo"}
+    assert config["engines"] == config["webserver"] == {"username": "people", "password": "mongo"}
 
 
 @pytest.mark.parametrize(
@@ -204,8 +204,8 @@ def test_the_unit_runs_as_the_user_of_the_site():
     ],
 )
 def test_hypcontrol_conf_lists_the_services_of_the_hosts_inventory_groups(own, expected):
-    found = sections("environment", "hypcontrol.conf.j2", {**OWN, "group_names": own})
-    assert {name: section["services"] for name, section in found.items()} == expected
+    config = sections("environment", "hypcontrol.conf.j2", {**OWN, "group_names": own})
+    assert {name: section["services"] for name, section in config.items()} == expected
 
 
 def test_each_host_lists_all_web_servers_with_its_own_first():
@@ -236,9 +236,9 @@ def test_each_host_lists_all_web_servers_with_its_own_first():
 def test_a_host_gets_the_admin_or_operator_api_key_according_to_its_groups(own, is_admin):
     site = {"canopsis": ["w1", "e1", "d1", "b1"], "webserver": ["w1"], "engines": ["e1"], "mongodb": ["d1"]}
     given = OWN | {"groups": site, "hostvars": {"w1": {}}, "group_names": own, "webserver_admin_authkey": "key"}
-    found = sections("environment", "client.conf.j2", given)["api"]["authkey"]
+    authkey = sections("environment", "client.conf.j2", given)["api"]["authkey"]
     operator = rendered("webserver", "{{ webserver_commands_authkey }}", given)
-    assert found == ("key" if is_admin else operator)
+    assert authkey == ("key" if is_admin else operator)
     assert re.fullmatch("[0-9a-f]{64}", operator)
     assert (
         rendered("webserver", "{{ webserver_commands_authkey }}", given | {"groups": site | {"canopsis": ["w1"]}}) == ""
@@ -254,8 +254,8 @@ def test_custom_types_are_configured_for_collectd_and_its_gateway():
     lines = written("collectd", "collectd.conf.j2", given).splitlines()
     assert [line for line in lines if line.startswith("TypesDB")][1:] == [f'TypesDB "{path}"' for path in paths]
     chain = {"engines_running": [{"name": "collectdgw", "next": ["alarm"]}, {"name": "alarm"}]}
-    found = sections("engines", "amqp2engines.conf.j2", given | chain)
-    assert [found[f"engine:{name}"].get("types_db") for name in ("collectdgw", "alarm")] == [",".join(paths), None]
+    config = sections("engines", "amqp2engines.conf.j2", given | chain)
+    assert [config[f"engine:{name}"].get("types_db") for name in ("collectdgw", "alarm")] == [",".join(paths), None]
     files = rendered("environment", "{{ environment_types_db | map(attribute='content') | join }}", given)
     assert files == "ups value:GAUGE:0:U\nswitches value:GAUGE:0:U\n"
     assert "types.db.d" not in written("collectd", "collectd.conf.j2", OWN)

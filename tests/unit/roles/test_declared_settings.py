@@ -54,5 +54,5 @@ def test_role_variables_match_the_type_default_and_description_of_their_config_k
 
 def test_the_role_documents_the_same_engine_settings_as_the_config_file():
     options = tables.options("engines")["engines_chain"]["options"]
-    described = {name: each["description"] for name, each in options.items() if name not in ("name", "options")}
+    described = {name: option["description"] for name, option in options.items() if name not in ("name", "options")}
     assert described == {entry.key.name: entry.key.doc for entry in explain.find("engine:NAME")}

@@ -39,15 +39,15 @@ TEMPLATES = [
 @pytest.mark.parametrize(("role", "template"), TEMPLATES)
 @pytest.mark.parametrize("off", [SERVERS, {**SERVERS, "canopsis_tls": False}, {**SERVERS, "canopsis_tls": "no"}])
 def test_templates_have_no_tls_settings_when_tls_is_off(role, template, off):
-    found = written(role, template, off)
-    assert "etc/ssl" not in found
-    assert "https" not in found
+    content = written(role, template, off)
+    assert "etc/ssl" not in content
+    assert "https" not in content
 
 
 @pytest.mark.parametrize(("role", "template"), TEMPLATES)
 def test_templates_reference_the_certificates_when_tls_is_on(role, template):
-    found = written(role, template, ENCRYPTED)
-    assert "/opt/canopsis/etc/ssl/" in found
+    content = written(role, template, ENCRYPTED)
+    assert "/opt/canopsis/etc/ssl/" in content
 
 
 @pytest.mark.parametrize("template", ["amqp.conf.j2", "storage.conf.j2"])

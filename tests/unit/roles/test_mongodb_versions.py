@@ -21,8 +21,8 @@ def rendered(text, **values):
 @pytest.mark.parametrize(("version", "is_off"), [("6.0.16", True), ("7.0.13", False)])
 def test_glibc_rseq_is_disabled_only_for_old_mongodb_versions(version, is_off):
     text = (ROLE / "templates" / "program.conf.j2").read_text()
-    found = rendered(text, mongodb_source="archive", mongodb_version={"stdout": f"db version v{version}"})
-    assert ("glibc.pthread.rseq=0" in found) is is_off
+    content = rendered(text, mongodb_source="archive", mongodb_version={"stdout": f"db version v{version}"})
+    assert ("glibc.pthread.rseq=0" in content) is is_off
 
 
 @pytest.mark.parametrize(("archive", "version"), [("", "8"), ("/srv/mongodb-linux-x86_64-7.0.14.tgz", "7.0.14")])

@@ -158,8 +158,8 @@ def tags(node: Any) -> Iterator[str]:
         given = node.get("tags", [])
         yield from [given] if isinstance(given, str) else given
     if isinstance(node, (dict, list)):
-        for each in node.values() if isinstance(node, dict) else node:
-            yield from tags(each)
+        for child in node.values() if isinstance(node, dict) else node:
+            yield from tags(child)
 
 
 def test_the_documented_tags_match_the_tags_in_use():

@@ -23,6 +23,6 @@ def test_two_checkouts_use_different_source_archive_paths():
 
 
 def test_the_source_archive_is_stored_outside_the_checkout():
-    found = archive("/first")
-    assert found.is_absolute()
-    assert not found.is_relative_to("/first")
+    path = archive("/first")
+    assert path.is_absolute()
+    assert not path.is_relative_to("/first")

@@ -93,9 +93,9 @@ class TestSourceCounts:
         counts = source_counters.SourceCounts()
         for number in range(source_counters.MAX_SOURCES + 7):
             counts.add({(f"c/{number}", "refused"): 1})
-        found = counts.unpublished()
-        assert len(found) == source_counters.MAX_SOURCES + 1
-        assert found[source_counters.OTHER] == {"refused": 7}
+        counts_by_source = counts.unpublished()
+        assert len(counts_by_source) == source_counters.MAX_SOURCES + 1
+        assert counts_by_source[source_counters.OTHER] == {"refused": 7}
         assert len(counts.documents()) == source_counters.MAX_SHOWN_SOURCES
         assert counts.documents()[0] == {"source": source_counters.OTHER, "refused": 7}
 

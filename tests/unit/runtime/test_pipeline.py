@@ -249,7 +249,7 @@ def test_envelope_is_passed_to_local_and_remote_engines():
     outcome = pipeline.run({"a": Batch([check("x")], envelope=came)}, CTX)
     for known in (second.batches[0].envelope, outcome.envelope):
         assert known.entity("component:x").category == "network"
-        assert [each.engine for each in known.trail["id-x"]] == ["earlier", "a"]
+        assert [decision.engine for decision in known.trail["id-x"]] == ["earlier", "a"]
 
 
 def test_poison_isolation_preserves_the_envelope():

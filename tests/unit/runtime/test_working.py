@@ -81,7 +81,7 @@ class TestSafeStore:
         servers.absent = 2
         alive: list[int] = []
         assert safe_store().write(WRITES, lambda: alive.append(1)) == []
-        assert [each for part in servers.write.applied for each in part["things"]] == WRITES["things"]
+        assert [operation for part in servers.write.applied for operation in part["things"]] == WRITES["things"]
         assert (servers.write.tries, servers.pings) == (4, 4)
         assert len(alive) == 4, "the broker is looked after while waiting"
 
@@ -99,7 +99,7 @@ class TestSafeStore:
         writes: Writes = {"a": [Insert({"_id": number}) for number in range(7)], "b": [Delete(1)]}
         store = RetryingStore(DB, threading.Event(), health)
         assert store.write(writes, lambda: states.append(health.state)) == []
-        done = [each.document["_id"] for part in servers.write.applied for each in part.get("a", ())]
+        done = [operation.document["_id"] for part in servers.write.applied for operation in part.get("a", ())]
         assert sorted(done) == list(range(7))
         assert all("timed out" in state for state in states), "it says so until something is done"
         assert health.state == "running"

@@ -36,19 +36,19 @@ GOLDEN = sorted(PAYLOADS.glob("*/*.json"))
 
 
 MAPPERS = build_rule_set(
-    KIND, [each for path in sorted((ROOT / "docs" / "mappers").glob("*.yml")) for each in read(path)], {}
+    KIND, [mapper for path in sorted((ROOT / "docs" / "mappers").glob("*.yml")) for mapper in read(path)], {}
 )
 
 
 def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
     """Return the events of a payload, or raise its error. Generic payloads use the mappers from the manual."""
-    wanted = tuple(each for each in labels.split(",") if each)
+    wanted = tuple(label for label in labels.split(",") if label)
     events = []
-    for found in sources().things[kind].map(payload, WebhookRequest(NOW, wanted, "one", MAPPERS)):
-        each = found.found if isinstance(found, RuleOutput) else found
-        if isinstance(each, InvalidEvent):
-            raise each
-        events.append(each)
+    for output in sources().things[kind].map(payload, WebhookRequest(NOW, wanted, "one", MAPPERS)):
+        event_or_error = output.found if isinstance(output, RuleOutput) else output
+        if isinstance(event_or_error, InvalidEvent):
+            raise event_or_error
+        events.append(event_or_error)
     return events
 
 
@@ -135,9 +135,9 @@ def test_refiring_alert_is_stamped_with_the_time_of_receipt():
 def mutations(payload: Any, odd: Any) -> Iterator[Any]:
     """Yield ``payload`` with ``odd`` in place of one of its values, for each of them."""
     for key, value in payload.items() if isinstance(payload, dict) else enumerate(payload):
-        for each in (odd, *(mutations(value, odd) if isinstance(value, dict | list) else ())):
+        for replacement in (odd, *(mutations(value, odd) if isinstance(value, dict | list) else ())):
             copy = payload.copy()
-            copy[key] = each
+            copy[key] = replacement
             yield copy
 
 
@@ -152,7 +152,7 @@ def test_a_payload_value_of_the_wrong_type_raises_only_validation_errors(kind, o
 @pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])
 def test_iso_timestamp_is_parsed_or_returns_none(given, found):
     assert parse_iso_timestamp(given) == found
-    assert [parse_iso_timestamp(each) for each in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
+    assert [parse_iso_timestamp(value) for value in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
 
 
 def test_all_builtin_sources_load():

@@ -68,12 +68,12 @@ def test_other_threads_use_cached_rules_during_a_reload():
 
 def test_concurrent_callers_share_the_initial_load():
     live, late = LiveKinds(), FakeRuleStore()
-    found: list[list[str]] = []
-    thread = threading.Thread(target=lambda: found.append(ids(live, late)))
+    loaded_ids: list[list[str]] = []
+    thread = threading.Thread(target=lambda: loaded_ids.append(ids(live, late)))
     first = FakeRuleStore(before=thread.start)
     assert ids(live, first) == ["r"]
     thread.join(10)
-    assert (found, late.asked) == ([["r"]], 0)
+    assert (loaded_ids, late.asked) == ([["r"]], 0)
 
 
 def test_failed_load_is_retried():

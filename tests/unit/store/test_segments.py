@@ -46,8 +46,8 @@ def test_entity_keys_match_both_merged_and_unmerged_segments(minute):
     assert {segments.hour_in(key) for key in keys} == {HOUR}
     fresh = {"entities": stored_keys(minute), "z": segments.compress(b"[]"), "v": b""}
     parts = [fresh | {"_id": 1, "n": 1, "t0": 0, "t1": 0, "at": 0, "ids": [], "types": [], "states": []}] * 2
-    for found in (fresh["entities"], segments.merge_documents(parts)["entities"]):
-        assert (len(set(found)), len(keys.intersection(found))) == (50, 1)
+    for entity_keys in (fresh["entities"], segments.merge_documents(parts)["entities"]):
+        assert (len(set(entity_keys)), len(keys.intersection(entity_keys))) == (50, 1)
 
 
 def test_entity_keys_increase_with_each_five_minute_slot():

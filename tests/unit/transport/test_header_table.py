@@ -42,9 +42,9 @@ def header(content: bytes) -> bytes:
 @given(st.binary(max_size=200))
 def test_arbitrary_bytes_decode_to_storable_headers(data):
     for content in (data, packed(data), packed(named(b"a", data)), packed(named(b"a", b"A" + packed(data)))):
-        found, end = read_table(content, 0)
+        headers, end = read_table(content, 0)
         assert end <= len(content)
-        assert bson.encode(storable_headers(found))
+        assert bson.encode(storable_headers(headers))
 
 
 @given(st.binary(max_size=60), st.integers(0, 0xFFFF))
@@ -59,14 +59,14 @@ def test_arbitrary_content_header_is_decoded_without_error(data, flags):
 @pytest.mark.parametrize("kind", [b"F", b"A"])
 def test_nesting_is_bounded(depth, kind):
     content = packed(named(b"deep", nested(depth, kind)) + named(b"next", b"t\x01"))
-    found, end = read_table(content, 0)
+    headers, end = read_table(content, 0)
     assert end == len(content)
-    assert found["next"] is True
-    level: Any = found["deep"]
+    assert headers["next"] is True
+    level: Any = headers["deep"]
     for _ in range(min(depth, MAX_DEPTH)):
         level = level["n"] if kind == b"F" else level[0]
     assert level is True if depth <= MAX_DEPTH else "nested more than" in level
-    assert bson.encode(storable_headers(found))
+    assert bson.encode(storable_headers(headers))
 
 
 @pytest.mark.parametrize(
@@ -83,8 +83,8 @@ def test_nesting_is_bounded(depth, kind):
     ],
 )
 def test_special_amqp_values_decode_to_storable_types(value, expected):
-    found, _ = read_table(packed(named(b"h", value)), 0)
-    assert found == {"h": expected}
+    headers, _ = read_table(packed(named(b"h", value)), 0)
+    assert headers == {"h": expected}
 
 
 def test_non_utf8_header_name_is_escaped():
@@ -95,9 +95,9 @@ def test_non_utf8_header_name_is_escaped():
     "content", [b"\xff", named(b"a", b"?x"), named(b"a", b"S\xff\xff\xff\xff"), named(b"a", b"l\x00"), named(b"a", b"")]
 )
 def test_corrupt_table_keeps_the_readable_headers_and_notes_the_error(content):
-    found, _ = read_table(packed(named(b"good", b"t\x01") + content), 0)
-    assert found["good"] is True
-    assert "not an AMQP value" in str(found[UNREADABLE])
+    headers, _ = read_table(packed(named(b"good", b"t\x01") + content), 0)
+    assert headers["good"] is True
+    assert "not an AMQP value" in str(headers[UNREADABLE])
 
 
 @given(

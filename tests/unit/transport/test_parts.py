@@ -88,17 +88,17 @@ RAW = {"cleaner_events": (EVENTS, "#"), "collectdgw": (COLLECTD, "collectd"), "d
 
 
 def test_site_topology_has_the_expected_queues_and_bindings():
-    found = site_topology(RAW, ["event_filter"], 2)
-    assert [queue.name for queue in found.queues] == [
+    built_topology = site_topology(RAW, ["event_filter"], 2)
+    assert [queue.name for queue in built_topology.queues] == [
         "Engine_cleaner_events",
         "Engine_collectdgw",
         "Engine_dead_letters",
         "Engine_event_filter.00",
         "Engine_event_filter.01",
     ]
-    assert [queue.partition for queue in found.queues] == [False, False, False, True, True]
-    assert [queue.ordered for queue in found.queues] == [True, True, False, True, True]
-    assert [queue.binding for queue in found.queues[:3]] == [
+    assert [queue.partition for queue in built_topology.queues] == [False, False, False, True, True]
+    assert [queue.ordered for queue in built_topology.queues] == [True, True, False, True, True]
+    assert [queue.binding for queue in built_topology.queues[:3]] == [
         ("canopsis.events", "#"),
         ("amq.topic", "collectd"),
         ("canopsis.dead", "#"),

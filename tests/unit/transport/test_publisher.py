@@ -114,7 +114,7 @@ def test_confirms_in_any_order_end_with_nothing_pending(data):
         tag = data.draw(st.sampled_from(sorted(open_tags)))
         multiple = data.draw(st.booleans())
         broker.ack(tag, multiple)
-        open_tags -= {each for each in open_tags if each <= tag} if multiple else {tag}
+        open_tags -= {open_tag for open_tag in open_tags if open_tag <= tag} if multiple else {tag}
         assert publisher.pending == len(open_tags)
     publisher.flush(0.0)
 

@@ -59,7 +59,7 @@ def test_every_text_is_translated(catalogue):
 @pytest.mark.parametrize("kind", [AlarmQuery, EventQuery, EntityQuery])
 def test_search_suggestions_are_translated(catalogue, kind):
     suggested = [parameter for parameter in parameters_of(kind).values() if parameter.name not in UNNAMED]
-    assert {each.description for each in suggested} - json.loads(catalogue.read_text()).keys() == set()
+    assert {parameter.description for parameter in suggested} - json.loads(catalogue.read_text()).keys() == set()
 
 
 def test_the_console_has_words_for_every_stage_and_reason_of_a_notification():

@@ -15,9 +15,9 @@ MARK = {"author": "ann", "message": "mine", "t": 1.0}
 
 def database_query(api: Api, query: str) -> AlarmQuery:
     assert api.get(f"/api/v1/alarms?{query}").status_code == 200
-    found = api.database.query
-    assert isinstance(found, AlarmQuery)
-    return found
+    alarm_query = api.database.query
+    assert isinstance(alarm_query, AlarmQuery)
+    return alarm_query
 
 
 def test_list_defaults_to_the_first_page_of_open_alarms(api):
@@ -273,13 +273,13 @@ def test_steps_are_paginated_newest_first(api, monkeypatch):
     api.database.documents["a1"] = alarm(_id="a1", steps=[COUNTER, *STEPS[4:]], older="s2")
     api.database.segments["s2"] = {"_id": "s2", "alarm_id": "a1", "older": "s1", "steps": STEPS[2:4]}
     api.database.segments["s1"] = {"_id": "s1", "alarm_id": "a1", "older": "", "steps": STEPS[:2]}
-    found, older = [], ""
+    steps, older = [], ""
     while older is not None:
         answer = api.get("/api/v1/alarms/a1/steps" + (f"?older={older}" if older else "")).json
         assert (answer["total"], answer["success"]) == (6, True)
-        found += answer["data"]
+        steps += answer["data"]
         older = answer["older"]
-    assert found == STEPS[::-1]
+    assert steps == STEPS[::-1]
 
 
 def test_alarm_with_only_embedded_steps_returns_them_in_one_page(api):

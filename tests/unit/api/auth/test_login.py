@@ -56,8 +56,8 @@ class TestLogin:
     def test_correct_password_starts_a_session(self, api):
         answer = login(api)
         assert answer.status_code == 200
-        [found] = answer.json["data"]
-        assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "session")
+        [identity] = answer.json["data"]
+        assert (identity["name"], identity["roles"], identity["via"]) == ("ann", ["operator"], "session")
         assert api.get("/api/v1/me", None).json["data"] == answer.json["data"]
 
     def test_a_get_request_with_only_a_session_cookie_cannot_submit_a_check(self, api):
@@ -72,10 +72,10 @@ class TestLogin:
         assert "only with an API key" in response.json["detail"]
 
     def test_session_cookie_is_httponly_and_samesite(self, api):
-        found = cookie(login(api))
-        assert "HttpOnly" in found
-        assert "SameSite=Lax" in found
-        assert "Secure" not in found
+        session_cookie = cookie(login(api))
+        assert "HttpOnly" in session_cookie
+        assert "SameSite=Lax" in session_cookie
+        assert "Secure" not in session_cookie
 
     def test_session_cookie_is_secure_over_https(self, api):
         answer = api.post(LOGIN, {"username": "ann", "password": PASSWORD}, None, base_url="https://site")
@@ -203,8 +203,8 @@ class TestLogin:
         assert login(api, r"EXAMPLE\ann").json["data"][0]["name"] == r"EXAMPLE\ann"
 
     def test_varying_the_domain_prefix_does_not_avoid_the_rate_limit(self, api):
-        found = [login(api, rf"D{number}\ann", "wrong").status_code for number in range(7)]
-        assert (found[:5], found[-1]) == ([401] * 5, 429)
+        statuses = [login(api, rf"D{number}\ann", "wrong").status_code for number in range(7)]
+        assert (statuses[:5], statuses[-1]) == ([401] * 5, 429)
 
     def test_concurrent_valid_logins_are_not_rate_limited(self, api):
         for _ in range(2):
@@ -217,10 +217,10 @@ class TestLogin:
         guesses = [{"username": "ann", "password": f"guess {number}"} for number in range(30)] + [RIGHT]
         with ThreadPoolExecutor(12) as pool:
             answers = list(pool.map(lambda guess: api.app.test_client().post(LOGIN, json=guess), guesses))
-        found = [answer.status_code for answer in answers]
-        assert found[-1] == 429
-        assert found.count(401) < 5 + 12
-        assert 200 not in found
+        statuses = [answer.status_code for answer in answers]
+        assert statuses[-1] == 429
+        assert statuses.count(401) < 5 + 12
+        assert 200 not in statuses
 
     def test_login_returns_503_while_the_database_is_unavailable(self, api):
         api.database.away = "gone"
@@ -276,8 +276,8 @@ class TestBasic:
         return api
 
     def test_basic_auth_accepts_a_correct_password(self, api):
-        [found] = api.get("/api/v1/me", None, headers=basic("ann")).json["data"]
-        assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "basic")
+        [identity] = api.get("/api/v1/me", None, headers=basic("ann")).json["data"]
+        assert (identity["name"], identity["roles"], identity["via"]) == ("ann", ["operator"], "basic")
 
     @pytest.mark.parametrize(
         "headers",
@@ -309,13 +309,13 @@ class TestBasic:
             "canopsis.api.auth.providers.local.verify", lambda _stored, password: verified.append(password) or True
         )
         for _ in range(3):
-            [found] = api.get("/api/v1/me", None, headers=basic(r"EXAMPLE\ann")).json["data"]
-            assert found["name"] == "ann"
+            [identity] = api.get("/api/v1/me", None, headers=basic(r"EXAMPLE\ann")).json["data"]
+            assert identity["name"] == "ann"
         assert verified == [PASSWORD]
 
     def test_basic_auth_failures_are_rate_limited(self, api):
-        found = [api.get("/api/v1/me", None, headers=basic("ann", "wrong")).status_code for _ in range(7)]
-        assert (found[:5], found[-1]) == ([401] * 5, 429)
+        statuses = [api.get("/api/v1/me", None, headers=basic("ann", "wrong")).status_code for _ in range(7)]
+        assert (statuses[:5], statuses[-1]) == ([401] * 5, 429)
 
     def test_basic_auth_is_cached_until_the_user_changes(self, api, monkeypatch):
         verified: list[str] = []
@@ -495,9 +495,9 @@ class TestLookups:
         lookups.get("ann")
         away[0] = True
         clock[0] = STALE_TTL - 1
-        found = lookups.get("ann")
-        assert found is not None
-        assert found.name == "ann"
+        user = lookups.get("ann")
+        assert user is not None
+        assert user.name == "ann"
         clock[0] = STALE_TTL + 1
         with pytest.raises(StoreError):
             lookups.get("ann")

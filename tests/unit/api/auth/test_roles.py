@@ -23,7 +23,7 @@ READING = Role(id="auditor", rights=["audit:read"])
 def with_roles():
     """An application with roles of its own, and an alarm of ``resource:web1/disk``."""
     api = Api()
-    api.database.roles = {each.id: each for each in (WEB, DATABASES, LOOKING, READING)}
+    api.database.roles = {role.id: role for role in (WEB, DATABASES, LOOKING, READING)}
     api.database.documents["a1"] = alarm()
     return api
 
@@ -90,7 +90,7 @@ def test_events_outside_the_senders_scope_are_rejected(api):
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event()) == 202
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event(component="db1")) == 400
     answer = api.call("POST", "/api/v1/events", person(api, ["web-team"]), json=[event(), event(component="db1")])
-    assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused"]
+    assert [outcome["status"] for outcome in answer.json["data"]] == ["accepted", "refused"]
 
 
 def test_a_scope_by_team_applies_to_reads_actions_and_events(api):

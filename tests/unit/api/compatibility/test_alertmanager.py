@@ -32,7 +32,7 @@ def test_alert_list_continues_after_a_short_database_page(api):
         return Page(3, [complete_alarm(name)], next=after)
 
     api.database.answers[alarms.listing] = listing
-    assert [each["fingerprint"] for each in api.get("/api/v2/alerts").json] == ["a1", "a2", "a3"]
+    assert [alert["fingerprint"] for alert in api.get("/api/v2/alerts").json] == ["a1", "a2", "a3"]
 
 
 def complete_alarm(name: str, **facts: Any) -> dict[str, Any]:
@@ -43,8 +43,12 @@ def complete_alarm(name: str, **facts: Any) -> dict[str, Any]:
 def three_alarms(api):
     """Two active alarms, one of them snoozed, and one that is back to OK."""
     snooze = {"author": "ann", "message": "lunch", "t": NOW, "until": NOW + 600}
-    found = [complete_alarm("a", state=2), complete_alarm("b", state=1, snooze=snooze), complete_alarm("c", state=0)]
-    api.database.answers[alarms.listing] = lambda _query: Page(3, found)
+    stored_alarms = [
+        complete_alarm("a", state=2),
+        complete_alarm("b", state=1, snooze=snooze),
+        complete_alarm("c", state=0),
+    ]
+    api.database.answers[alarms.listing] = lambda _query: Page(3, stored_alarms)
     api.database.answers |= {current: lambda *_query: [], windows.get_all: lambda _ids: {}}
     api.database.roles["acting"] = Role(id="acting", rights=["alertmanager:read", "alarms:act"])
     api.database.users["bob"] = User(name="bob", roles=["acting"], authkeys=[AuthKey("main", sha256("key of bob"))])
@@ -53,7 +57,7 @@ def three_alarms(api):
 def published_events(api) -> list[dict[str, Any]]:
     """Return the events that were published."""
     decoded = [json.loads(message.body) for message in api.broker.published]
-    return [event for each in decoded for event in (each if isinstance(each, list) else [each])]
+    return [event for body in decoded for event in (body if isinstance(body, list) else [body])]
 
 
 SILENCE = {"matchers": [{"name": "instance", "value": "web1"}], "endsAt": "2025-06-16T15:06:40.5Z", "comment": "later"}
@@ -62,7 +66,7 @@ SILENCE = {"matchers": [{"name": "instance", "value": "web1"}], "endsAt": "2025-
 @pytest.mark.usefixtures("three_alarms")
 class TestClients:
     def test_recovered_alarm_is_not_listed_as_an_alert(self, api):
-        assert [each["labels"]["alertname"] for each in api.get("/api/v2/alerts").json] == ["a", "b"]
+        assert [alert["labels"]["alertname"] for alert in api.get("/api/v2/alerts").json] == ["a", "b"]
         groups = api.get("/api/v2/alerts/groups?silenced=false").json
         assert [(group["labels"], len(group["alerts"])) for group in groups] == [({"alertname": "a"}, 1)]
         assert api.get("/api/v2/receivers").json == [{"name": "canopsis"}]
@@ -122,14 +126,14 @@ class TestClients:
 def test_standard_parameters_and_quoted_label_names_are_accepted(api):
     answer = api.get('/api/v2/alerts?muted=true&unprocessed=false&receiver=can.*&filter="alertname"="a"')
     assert answer.status_code == 200
-    assert [(each["fingerprint"], each["status"]["mutedBy"]) for each in answer.json] == [("a", [])]
+    assert [(alert["fingerprint"], alert["status"]["mutedBy"]) for alert in answer.json] == [("a", [])]
 
 
 def test_an_alarm_in_maintenance_is_suppressed_by_its_window(api):
     mark = {"window": "reboot", "type": "maintenance", "reason": "", "author": "", "until": None}
     api.database.page = Page(1, [complete_alarm("a", maintenance=mark)])
-    [found] = api.get("/api/v2/alerts?active=false").json
-    assert (found["status"]["state"], found["status"]["silencedBy"]) == ("suppressed", ["reboot"])
+    [alert] = api.get("/api/v2/alerts?active=false").json
+    assert (alert["status"]["state"], alert["status"]["silencedBy"]) == ("suppressed", ["reboot"])
     assert api.get("/api/v2/alerts?silenced=false").json == []
 
 
@@ -146,8 +150,10 @@ LABELLED = [
 
 
 def test_labels_prefer_alarm_fields_over_infos_and_infos_over_tags():
-    found = [[labels_of(each).get(name) for name in ("team", "site", "rack", "severity")] for each in LABELLED[2:4]]
-    assert found == [["ops", "paris", None, "critical"], ["db", "lyon", "42", "critical"]]
+    label_values = [
+        [labels_of(alarm).get(name) for name in ("team", "site", "rack", "severity")] for alarm in LABELLED[2:4]
+    ]
+    assert label_values == [["ops", "paris", None, "critical"], ["db", "lyon", "42", "critical"]]
 
 
 @pytest.mark.parametrize("name", ["alertname", "instance", "severity", "team", "site", "unknown"])
@@ -157,8 +163,11 @@ def test_matcher_pattern_selects_the_alarms_whose_labels_match(name):
     for value, is_regex in [*((text, False) for text in texts), *((expression, True) for expression in expressions)]:
         for is_equal in (True, False):
             matcher = Matcher(name, value, is_regex, is_equal)
-            values = (labels_of(each).get(name, "") for each in LABELLED)
-            wanted = [bool(re.fullmatch(value, each) if is_regex else each == value) == is_equal for each in values]
+            values = (labels_of(alarm).get(name, "") for alarm in LABELLED)
+            wanted = [
+                bool(re.fullmatch(value, label_value) if is_regex else label_value == value) == is_equal
+                for label_value in values
+            ]
             assert list(map(pattern.compile(pattern_of([matcher])), LABELLED)) == wanted, matcher
             assert read(matcher.text()) == matcher
 

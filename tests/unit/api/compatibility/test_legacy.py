@@ -81,9 +81,9 @@ def test_the_legacy_event_list_includes_routing_keys_and_rejects_query_operators
 def test_metric_ids_from_the_context_endpoint_can_be_used_to_fetch_points(api):
     api.database.answers[entities.by_ids] = lambda ids: dict.fromkeys(ids, ENTITY)
     api.database.page = Page(1, [{"_id": {"e": ENTITY["_id"], "m": "usage"}, "u": "%"}])
-    found = api.post("/context/metric", {"_filter": {"component": "web1", "resource": "disk"}}).json["data"]
+    listed_metrics = api.post("/context/metric", {"_filter": {"component": "web1", "resource": "disk"}}).json["data"]
     assert api.database.calls_of(metrics.names)[0][0].entity_id == ENTITY["_id"]
-    assert [each["_id"] for each in found] == [METRIC]
+    assert [metric["_id"] for metric in listed_metrics] == [METRIC]
     api.database.points = Series("", "", "%", [(1.0, 2.0), (3.0, 4.0)])
     for sent in ({"json": {"metric_id": [METRIC], "skip": 1}}, {"data": {"metric_id": METRIC, "skip": "1"}}):
         [series] = api.call("POST", "/perfdata", "reader", **sent).json["data"]
@@ -121,7 +121,7 @@ def test_centreon_gets_2xx_for_events_that_it_must_not_retry(api):
     ]
     answer = api.post("/api/v4/event", sent, "operator")
     assert answer.status_code == 200
-    assert [each["event_type"] for each in answer.json["sent_events"]] == ["check", "ackremove"]
+    assert [event["event_type"] for event in answer.json["sent_events"]] == ["check", "ackremove"]
     assert (answer.json["failed_events"], answer.json["errors"][0]["field"]) == ([sent[1]], "state")
     assert normalise(api.broker.events[0], NOW).state == 2
     api.broker.published.clear()

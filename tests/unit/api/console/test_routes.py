@@ -105,10 +105,12 @@ def help_texts(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterato
 def test_every_help_text_of_a_form_is_translated(language):
     schemas = DOCUMENT["components"]["schemas"]
     calls = [call for path, verbs in DOCUMENT["paths"].items() if FORMS.fullmatch(path) for call in verbs.values()]
-    bodies = [each["schema"] for call in calls for each in call.get("requestBody", {}).get("content", {}).values()]
-    settings = [msgspec.json.schema(each.settings) for each in (*notifiers().things.values(), *EXECUTORS.values())]
+    bodies = [
+        media_type["schema"] for call in calls for media_type in call.get("requestBody", {}).get("content", {}).values()
+    ]
+    settings = [msgspec.json.schema(plugin.settings) for plugin in (*notifiers().things.values(), *EXECUTORS.values())]
     texts = {text for body in bodies for text in help_texts(body, schemas)}
-    texts |= {text for each in settings for text in help_texts(each, each["$defs"])}
+    texts |= {text for schema in settings for text in help_texts(schema, schema["$defs"])}
     assert len(texts) > 50
     assert sorted(texts - json.loads(console.read(f"languages/{language}.json").data).keys()) == []
 
@@ -122,7 +124,7 @@ def test_a_page_of_the_manual_links_to_the_contents(api, page):
 
 def test_the_listed_headings_of_a_page_are_its_rendered_headings_and_not_the_comments_in_its_examples(api):
     page = "users-and-logins.md"
-    listed = [each["path"] for each in api.get(f"{console.PAGE}/manual-headings", None).json["data"]]
+    listed = [heading["path"] for heading in api.get(f"{console.PAGE}/manual-headings", None).json["data"]]
     _title, *anchors = re.findall(r'<h\d id="([^"]+)"', manual.render(page)[1])
     assert [path for path in listed if path.startswith(page)] == [page, *(f"{page}#{anchor}" for anchor in anchors)]
 

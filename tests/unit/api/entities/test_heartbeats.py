@@ -18,8 +18,10 @@ STORED = [{"id": "backup", "every": "1d", "component": "db1", "state": 1, "team"
 @pytest.fixture(name="api")
 def with_heartbeat():
     api = Api()
-    found = rules.Rules({"heartbeat": 1}, {"heartbeat": STORED})
-    api.database.answers[rules.read_if_changed] = lambda _kinds, known: None if known == found.versions else found
+    stored_rules = rules.Rules({"heartbeat": 1}, {"heartbeat": STORED})
+    api.database.answers[rules.read_if_changed] = lambda _kinds, known: (
+        None if known == stored_rules.versions else stored_rules
+    )
     return api
 
 
@@ -30,8 +32,8 @@ def call_heartbeat(api: Api, query: str = "", **options: Any) -> dict[str, Any]:
 
 
 def test_a_heartbeat_call_without_a_body_publishes_an_ok_check_and_is_not_audited(api):
-    found = call_heartbeat(api)
-    names = [found[name] for name in ("connector", "connector_name", "component", "resource", "state", "output")]
+    event = call_heartbeat(api)
+    names = [event[name] for name in ("connector", "connector_name", "component", "resource", "state", "output")]
     assert names == ["canopsis", "heartbeat", "db1", "backup", 0, "The job ran"]
     assert api.database.trail == []
 
@@ -46,14 +48,14 @@ def test_a_heartbeat_call_without_a_body_publishes_an_ok_check_and_is_not_audite
     ],
 )
 def test_job_result_sets_the_state_and_output_of_the_event(api, query, state, output):
-    found = call_heartbeat(api, query)
-    assert (found["state"], found["output"]) == (state, output)
+    event = call_heartbeat(api, query)
+    assert (event["state"], event["output"]) == (state, output)
 
 
 @pytest.mark.parametrize("kind", ["", "application/x-www-form-urlencoded", "text/plain; charset=latin-1", "image/png"])
 def test_a_heartbeat_body_of_any_content_type_becomes_the_event_output(api, kind):
-    found = call_heartbeat(api, data=b"a=1 \xe9\r\n" + b"," * 700_000, content_type=kind)
-    assert (found["output"], found["long_output"][:3]) == ("a=1 \ufffd", ",,,")
+    event = call_heartbeat(api, data=b"a=1 \xe9\r\n" + b"," * 700_000, content_type=kind)
+    assert (event["output"], event["long_output"][:3]) == ("a=1 \ufffd", ",,,")
 
 
 def test_a_call_carries_the_team_of_its_heartbeat(api):

@@ -53,7 +53,11 @@ def test_senders_event_id_and_timestamp_are_preserved(api):
 def test_batch_returns_one_result_per_event_in_order(api):
     answer = api.post(EVENTS, [event(event_id="a"), event(), event(event_id="c")], "operator")
     assert answer.status_code == 202
-    assert [(each["index"], each["event_id"]) for each in answer.json["data"]] == [(0, "a"), (1, "id0"), (2, "c")]
+    assert [(outcome["index"], outcome["event_id"]) for outcome in answer.json["data"]] == [
+        (0, "a"),
+        (1, "id0"),
+        (2, "c"),
+    ]
     assert answer.json["total"] == 3
 
 
@@ -69,23 +73,23 @@ def test_a_long_list_is_cut_into_messages_of_about_a_mebibyte(api):
     assert api.post(EVENTS, events, "operator").status_code == 202
     assert len(api.broker.published) == 3
     assert all(len(message.body) <= (1 << 20) + 2 for message in api.broker.published)
-    assert [each["event_id"] for each in api.broker.events] == [str(number) for number in range(600)]
+    assert [event["event_id"] for event in api.broker.events] == [str(number) for number in range(600)]
 
 
 def test_events_in_a_batch_are_accepted_or_rejected_individually(api):
     sent = [event(event_id="a"), event(state=7), event(component=None), event(event_id="d", timestamp=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
-    assert [each["event_id"] for each in api.broker.events] == ["a", "d"]
-    found = answer.json
-    assert (found["success"], found["total"], found["accepted"], found["refused"]) == (False, 4, 2, 2)
-    assert [(each["index"], each["status"], each.get("field")) for each in found["data"]] == [
+    assert [event["event_id"] for event in api.broker.events] == ["a", "d"]
+    body = answer.json
+    assert (body["success"], body["total"], body["accepted"], body["refused"]) == (False, 4, 2, 2)
+    assert [(outcome["index"], outcome["status"], outcome.get("field")) for outcome in body["data"]] == [
         (0, "accepted", None),
         (1, "refused", "state"),
         (2, "refused", "component"),
         (3, "accepted", None),
     ]
-    assert all(each["allowed"] and each["detail"] for each in found["data"] if each["status"] == "refused")
+    assert all(outcome["allowed"] and outcome["detail"] for outcome in body["data"] if outcome["status"] == "refused")
 
 
 @pytest.mark.parametrize("sent", [[event(state=7), event(component=None)], [event(state=7)]])
@@ -155,7 +159,7 @@ def test_future_timestamp_is_accepted_with_a_warning(api):
 def test_state_scale_can_be_set_by_a_query_parameter(api):
     sent = [event(event_id="a", state=3), event(event_id="b", state=3, state_scale="nagios")]
     assert api.post(f"{EVENTS}?state_scale=severity", sent, "operator").status_code == 202
-    assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
+    assert [normalise(event, NOW).state for event in api.broker.events] == [2, 3]
     answer = api.post(f"{EVENTS}?state_scale=mine", sent, "operator")
     assert (answer.status_code, answer.json["field"]) == (400, "state_scale")
     assert "nagios" in answer.json["allowed"]
@@ -167,7 +171,7 @@ def test_state_scale_of_the_api_key_applies_unless_the_request_sets_one(api):
     api.database.users["poller"] = User(name="poller", roles=["operator"], authkeys=[key])
     api.post(EVENTS, event(state=3), "poller")
     api.post(f"{EVENTS}?state_scale=nagios", event(state=3), "poller")
-    assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
+    assert [normalise(event, NOW).state for event in api.broker.events] == [2, 3]
 
 
 def test_invalid_utf8_byte_is_replaced_with_a_warning(api):
@@ -197,8 +201,8 @@ def test_byte_order_mark_is_accepted(api):
 def test_large_batch_reports_the_status_of_every_rejected_event(api):
     answer = api.post(EVENTS, [event(), *[event(state=7)] * 1500], "operator")
     assert answer.status_code == 207
-    assert [each["status"] for each in answer.json["data"]] == ["accepted", *["refused"] * 1500]
-    assert sum("detail" in each for each in answer.json["data"]) == 1000
+    assert [outcome["status"] for outcome in answer.json["data"]] == ["accepted", *["refused"] * 1500]
+    assert sum("detail" in outcome for outcome in answer.json["data"]) == 1000
 
 
 def test_error_response_lists_1000_rejections_and_counts_all(api):
@@ -212,15 +216,15 @@ def test_conflicting_event_id_rejects_only_that_event(api):
     sent = [event(event_id="a"), event(event_id="b"), event(event_id="a", state=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
-    assert [each["status"] for each in answer.json["data"]] == ["accepted", "accepted", "refused"]
+    assert [outcome["status"] for outcome in answer.json["data"]] == ["accepted", "accepted", "refused"]
     assert answer.json["data"][2]["field"] == "event_id"
-    assert api.broker.events == [each | {"timestamp": NOW, "dated_on_receipt": True} for each in sent[:2]]
+    assert api.broker.events == [event | {"timestamp": NOW, "dated_on_receipt": True} for event in sent[:2]]
 
 
 def test_the_same_event_twice_counts_once(api):
     answer = api.post(EVENTS, [event(event_id="a")] * 2, "operator")
     assert answer.status_code == 202
-    assert [each["event_id"] for each in answer.json["data"]] == ["a", "a"]
+    assert [outcome["event_id"] for outcome in answer.json["data"]] == ["a", "a"]
     assert len(api.broker.events) == 1
 
 
@@ -243,7 +247,7 @@ def test_unconfirmed_publish_returns_503_with_unknown_event_status(api):
     assert int(answer.headers["Retry-After"]) > 0
     assert answer.json["server"] == "rabbitmq-server"
     assert "may or may not" in answer.json["detail"]
-    reported = [(each["index"], each.get("event_id"), each["status"]) for each in answer.json["data"]]
+    reported = [(outcome["index"], outcome.get("event_id"), outcome["status"]) for outcome in answer.json["data"]]
     assert reported == [(0, "id0", "unknown"), (1, "own", "unknown"), (2, None, "refused")]
 
 

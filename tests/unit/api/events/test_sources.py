@@ -13,7 +13,7 @@ def alert(instance: str, team: str) -> dict[str, object]:
 def test_alerts_that_map_to_the_same_alarm_produce_a_warning(api):
     alerts = [alert("web1:9100", "web"), alert("web1:9100", "ops"), alert("web2:9100", "web")]
     answer = api.post("/api/v1/sources/alertmanager/am1", {"version": "4", "alerts": alerts})
-    warnings = [each.get("warnings", []) for each in answer.json["data"]]
+    warnings = [outcome.get("warnings", []) for outcome in answer.json["data"]]
     shared = "2 alerts are about resource:web1/DiskFull: they form one alarm with the worst state"
     assert warnings == [[shared], [shared], []]
 

@@ -30,10 +30,12 @@ def group(api):
         stored[name] = alarm(_id=name, component=name, display_name=name.upper(), **facts)
     stored["K7QX-27AB"] = stored["other"]
     api.database.answers |= {
-        alarms.summaries_by_ids: lambda ids: [convert(stored[each], Alarm) for each in ids if each in stored],
-        alarms.followers: lambda ids, _scope, most: [convert(stored[each], Alarm) for each in "abc" if "sw" in ids][
-            :most
+        alarms.summaries_by_ids: lambda ids: [
+            convert(stored[alarm_id], Alarm) for alarm_id in ids if alarm_id in stored
         ],
+        alarms.followers: lambda ids, _scope, most: [
+            convert(stored[alarm_id], Alarm) for alarm_id in "abc" if "sw" in ids
+        ][:most],
         alarms.matching_ids: lambda *_query: ["sw", "other"],
         tasks.get: kept.get,
         tasks.create: lambda task: kept.update({task["_id"]: task}),
@@ -58,7 +60,7 @@ def test_action_applies_to_grouped_alarms_only_on_request(api):
     api.broker.published.clear()
     answer = api.post("/api/v1/alarms/sw/ack", ALL | {"message": "cable"})
     assert published_fields(api, "component", "output") == [("sw", "cable"), ("a", "cable"), ("b", "cable")]
-    assert [(each["alarm_id"], each["event_id"]) for each in answer.json["data"]] == published_fields(
+    assert [(outcome["alarm_id"], outcome["event_id"]) for outcome in answer.json["data"]] == published_fields(
         api, "alarm_id", "event_id"
     )
 
@@ -124,7 +126,7 @@ def test_a_retried_group_action_reuses_the_event_id_of_each_alarm(api):
     api.broker.away = ""
     api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once", "event_id": failed["event_id"]})
     ids = [event["event_id"] for event in api.broker.events]
-    assert (ids, len(set(ids))) == ([each["event_id"] for each in failed["data"]], 4)
+    assert (ids, len(set(ids))) == ([outcome["event_id"] for outcome in failed["data"]], 4)
 
 
 def test_bulk_task_deduplicates_members_and_fails_only_for_explicitly_listed_alarms(api):

@@ -44,9 +44,9 @@ def test_disallowed_origin_gets_no_cors_headers(open_to_wall, origin):
     refused = preflight(open_to_wall, "/api/v1/events", origin)
     answer = open_to_wall.get("/api/v1/alarms", "reader", headers={"Origin": origin})
     assert refused.status_code == 405
-    for found in (refused, answer):
-        assert not [name for name, _ in found.headers if name.startswith("Access-Control")]
-        assert "Origin" in found.vary
+    for response in (refused, answer):
+        assert not [name for name, _ in response.headers if name.startswith("Access-Control")]
+        assert "Origin" in response.vary
 
 
 def test_error_response_has_cors_headers(open_to_wall):

@@ -129,8 +129,8 @@ def make(api: Api, key: str = "a b", **facts: Any) -> TestResponse:
 
 
 def only_item(answer: TestResponse) -> Any:
-    [found] = answer.json["data"]
-    return found
+    [document] = answer.json["data"]
+    return document
 
 
 def test_item_can_be_created_read_listed_and_deleted(api):
@@ -163,8 +163,8 @@ def test_patch_changes_only_the_given_fields(api):
     make(api, "n", colour="red", weight=2, place={"room": "1", "shelf": "2"})
     patch = b'{"weight": 5, "colour": null, "place": {"shelf": null, "box": "3"}}'
     answer = api.call("PATCH", f"{PATH}/n", data=patch, content_type="application/merge-patch+json")
-    found = only_item(answer)
-    assert (found["weight"], found["colour"], found["place"]) == (5, "white", {"room": "1", "box": "3"})
+    document = only_item(answer)
+    assert (document["weight"], document["colour"], document["place"]) == (5, "white", {"room": "1", "box": "3"})
     assert api.call("PATCH", f"{PATH}/n", json={"id": "m"}).json["field"] == "id"
     assert api.call("PATCH", f"{PATH}/none", json={}).status_code == 404
 

@@ -123,8 +123,8 @@ def test_enabled_service_works_while_others_are_disabled(api):
     ],
 )
 def test_api_key_is_accepted_in_a_header(api, headers):
-    [found] = api.get("/api/v1/me", None, headers=headers).json["data"]
-    assert (found["name"], found["roles"], found["via"]) == ("some-reader", ["reader"], "authkey")
+    [identity] = api.get("/api/v1/me", None, headers=headers).json["data"]
+    assert (identity["name"], identity["roles"], identity["via"]) == ("some-reader", ["reader"], "authkey")
 
 
 def test_api_key_is_accepted_in_the_query(api):
@@ -156,11 +156,11 @@ def test_api_key_can_have_fewer_rights_than_its_user(api):
     keys = [AuthKey("wall", sha256("wall"), role="reader"), AuthKey("more", sha256("more"), role="admin")]
     api.database.users["ann"] = User(name="ann", roles=["operator"], authkeys=keys)
     for key, may_act in (("wall", False), ("more", True)):
-        [found] = api.get("/api/v1/me", None, headers={"X-Canopsis-Authkey": key}).json["data"]
-        assert found["name"] == "ann"
-        assert "alarms:read" in found["rights"]
-        assert ("alarms:act" in found["rights"]) is may_act
-        assert "tables:delete" not in found["rights"]
+        [identity] = api.get("/api/v1/me", None, headers={"X-Canopsis-Authkey": key}).json["data"]
+        assert identity["name"] == "ann"
+        assert "alarms:read" in identity["rights"]
+        assert ("alarms:act" in identity["rights"]) is may_act
+        assert "tables:delete" not in identity["rights"]
     assert api.post("/api/v1/events", event(), None, headers={"X-Canopsis-Authkey": "wall"}).status_code == 403
 
 
@@ -210,8 +210,8 @@ def test_unknown_path_returns_a_problem_document(api, path):
 def test_index_lists_every_endpoint(api, path):
     answer = api.get(path, None)
     assert answer.status_code == 200
-    found = {(each["method"], each["path"]) for each in answer.json["data"]}
-    assert found == {(endpoint.method, endpoint.shown_path) for endpoint in ENDPOINTS}
+    routes = {(route["method"], route["path"]) for route in answer.json["data"]}
+    assert routes == {(endpoint.method, endpoint.shown_path) for endpoint in ENDPOINTS}
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_repeated_request_is_executed_once_per_user(api):
         api.post(EVENTS, event(), role, headers={"Idempotency-Key": "k"}) for role in ("operator", "operator", "admin")
     )
     assert (again.status_code, again.data, again.content_type) == (202, first.data, first.content_type)
-    assert [each.headers.get("Idempotency-Replayed") for each in (first, again, other)] == [None, "true", None]
+    assert [response.headers.get("Idempotency-Replayed") for response in (first, again, other)] == [None, "true", None]
     assert len(api.broker.events) == 2
 
 

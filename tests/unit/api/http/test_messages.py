@@ -46,10 +46,10 @@ def test_single_event_is_published_with_its_own_routing_key(raw):
 def test_batch_keeps_its_order_and_has_a_bounded_routing_key(raws):
     taken = event_intake.validate_events(raws, backend()).taken
     messages = list(event_intake.messages(taken))
-    found = [each for message in messages for each in msgspec.json.decode(message.body)]
-    assert [each["component"] for each in found] == [raw["component"] for raw in raws]
-    assert len({each["event_id"] for each in found}) == len(raws)
-    longest = max(len(routing_key(each.event).encode()) for each in taken)
+    events = [event for message in messages for event in msgspec.json.decode(message.body)]
+    assert [event["component"] for event in events] == [raw["component"] for raw in raws]
+    assert len({event["event_id"] for event in events}) == len(raws)
+    longest = max(len(routing_key(accepted.event).encode()) for accepted in taken)
     assert all(len(message.routing_key.encode()) <= longest + 2 for message in messages)
 
 

@@ -35,18 +35,20 @@ class SampleQuery(Query, frozen=True):
 
 def read(*pairs: tuple[str, str]) -> dict[str, Any]:
     """Return the values by the names of the parameters."""
-    found = arguments.read(SampleQuery, MultiDict(list(pairs)), NOW)
-    values = {each.name: getattr(found, field, None) for field, each in arguments.parameters_of(SampleQuery).items()}
-    return values | {"sort": found.paging.sort, "limit": found.paging.limit, "start": found.paging.skip}
+    query = arguments.read(SampleQuery, MultiDict(list(pairs)), NOW)
+    values = {
+        parameter.name: getattr(query, field, None) for field, parameter in arguments.parameters_of(SampleQuery).items()
+    }
+    return values | {"sort": query.paging.sort, "limit": query.paging.limit, "start": query.paging.skip}
 
 
 def test_omitted_parameters_use_their_defaults():
-    found = read()
-    assert found["which"] == "open"
-    assert found["sort"] == "-created"
-    assert (found["limit"], found["start"]) == (50, 0)
-    assert found["name"] is None
-    assert found["state"] is None
+    values = read()
+    assert values["which"] == "open"
+    assert values["sort"] == "-created"
+    assert (values["limit"], values["start"]) == (50, 0)
+    assert values["name"] is None
+    assert values["state"] is None
 
 
 @pytest.mark.parametrize(

@@ -369,11 +369,11 @@ class TestHealth:
     @pytest.mark.parametrize("away", [("broker",), ("database",), ("database", "broker")])
     def test_readyz_names_unavailable_servers_without_error_details(self, api, away):
         names = {"broker": "rabbitmq-server", "database": "mongodb"}
-        for each in away:
-            getattr(api, each).away = "secret reason"
+        for server in away:
+            getattr(api, server).away = "secret reason"
         answer = api.get("/api/v1/readyz", None)
         assert answer.status_code == 503
-        assert answer.json["servers"] == [names[each] for each in away]
+        assert answer.json["servers"] == [names[server] for server in away]
         assert "Retry-After" in answer.headers
         assert "secret reason" not in answer.text
 
@@ -392,19 +392,19 @@ class TestHealth:
         silent = LIVING | {"_id": "instance:worker:h2:1", "age": 500.0, "partitions": [2]}
         late = {"sources": [{"source": "c/1", "late": 1}, {"source": "c/2", "late": 5}]}
         api.database.living = [LIVING | late, silent | {"sources": [{"source": "c/1", "late": 1, "refused": 9}]}]
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert found["healthy"] is False
-        assert [engine["alive"] for engine in found["engines"]] == [True, False]
-        assert found["partitions"] == [
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        assert status["healthy"] is False
+        assert [engine["alive"] for engine in status["engines"]] == [True, False]
+        assert status["partitions"] == [
             {"process": "worker", "partition": 1, "holder": "instance:worker:h1:1"},
             {"process": "worker", "partition": 3, "holder": "instance:worker:h1:1"},
         ]
-        assert found["sources"] == [{"source": "c/1", "late": 2, "refused": 9}, {"source": "c/2", "late": 5}]
-        assert found["queues"] == [
+        assert status["sources"] == [{"source": "c/1", "late": 2, "refused": 9}, {"source": "c/2", "late": 5}]
+        assert status["queues"] == [
             {"name": "Engine_cleaner_events", "messages": 7, "consumers": 1, "exists": True},
             {"name": "Engine_alarm.00", "messages": None, "consumers": None, "exists": False},
         ]
-        assert [(server["name"], server["version"], server["reachable"]) for server in found["servers"]] == [
+        assert [(server["name"], server["version"], server["reachable"]) for server in status["servers"]] == [
             ("mongodb", "6.0.5", True),
             ("rabbitmq-server", "3.10.8", True),
         ]
@@ -412,10 +412,10 @@ class TestHealth:
     def test_status_responds_while_the_servers_are_unavailable(self, api):
         assert api.get("/api/v1/me", "reader").status_code == 200
         api.broker.away = api.database.away = "gone"
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert found["healthy"] is False
-        assert [server["error"] for server in found["servers"]] == ["gone", "gone"]
-        assert found["engines"] == []
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        assert status["healthy"] is False
+        assert [server["error"] for server in status["servers"]] == ["gone", "gone"]
+        assert status["engines"] == []
 
     def test_status_is_unhealthy_without_engines(self, api):
         assert api.get("/api/v1/status").json["data"][0]["healthy"] is False
@@ -423,5 +423,5 @@ class TestHealth:
 
 def test_bson_types_are_encoded_as_json():
     moment = datetime(2026, 1, 1, tzinfo=UTC)
-    found = encode([Int64(5), Binary(b"ab"), b"ab", ObjectId("0" * 24), moment, float("nan")])
-    assert found == b'[5,"YWI=","YWI=","000000000000000000000000","2026-01-01T00:00:00Z",null]'
+    encoded = encode([Int64(5), Binary(b"ab"), b"ab", ObjectId("0" * 24), moment, float("nan")])
+    assert encoded == b'[5,"YWI=","YWI=","000000000000000000000000","2026-01-01T00:00:00Z",null]'

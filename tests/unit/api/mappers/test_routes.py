@@ -31,23 +31,23 @@ def mapper(**fields: Any) -> Document:
 @pytest.fixture
 def stored(api):
     """The mappers that the database has; those that are stored are added."""
-    found: list[Document] = []
+    documents: list[Document] = []
 
     def put(sent: Any, _author: str, _rev: int | None) -> Document:
         document: Document = rules.document_of(sent)
-        found.append(document)
+        documents.append(document)
         return document | FACTS
 
     def changed(kinds: tuple[str, ...], known: dict[str, int]) -> Rules | None:
-        versions = dict.fromkeys(kinds, 0) | {"mapper": len(found)}
-        return None if known == versions else Rules(versions, dict.fromkeys(kinds, ()) | {"mapper": found})
+        versions = dict.fromkeys(kinds, 0) | {"mapper": len(documents)}
+        return None if known == versions else Rules(versions, dict.fromkeys(kinds, ()) | {"mapper": documents})
 
     api.database.answers |= {
         mappers.MAPPERS.put: put,
         mappers.MAPPERS.thing.get: lambda _name: None,
         rules.read_if_changed: changed,
     }
-    return found
+    return documents
 
 
 @pytest.fixture(name="counts", autouse=True)
@@ -103,15 +103,16 @@ def test_unmappable_payload_is_rejected_without_affecting_the_batch(api, stored,
     stored.append(mapper())
     answer = api.post(SEND, [BAD, {"host": "h", "level": "ugly"}, {"x": 1}, {"host": [], "level": "bad"}], "operator")
     assert (answer.status_code, answer.json["refused"]) == (207, 3)
-    assert [each.get("field", "") for each in answer.json["data"]] == ["", "state", "[2]", "component"]
+    assert [outcome.get("field", "") for outcome in answer.json["data"]] == ["", "state", "[2]", "component"]
     assert "'ugly' is not in map" in answer.json["data"][1]["detail"]
     assert answer.json["data"][2]["allowed"].endswith("matches: m")
     assert len(api.broker.events) == 1
     (count,) = counts
     reason = "component: [] is not valid"
-    assert {name: (each.matched, each.failed, each.reason[: len(reason)]) for name, each in count.items()} == {
-        ("mapper", "m"): (3, 2, reason)
-    }
+    assert {
+        name: (rule_count.matched, rule_count.failed, rule_count.reason[: len(reason)])
+        for name, rule_count in count.items()
+    } == {("mapper", "m"): (3, 2, reason)}
 
 
 @pytest.mark.usefixtures("stored")
@@ -137,7 +138,7 @@ def test_a_list_that_would_become_too_many_events_is_refused(api, stored):
 
 def test_mapper_changes_take_effect_after_a_second(api, stored):
     stored.append(mapper())
-    asked = lambda: sum(each[0] is rules.read_if_changed for each in api.database.asked)  # noqa: E731
+    asked = lambda: sum(call[0] is rules.read_if_changed for call in api.database.asked)  # noqa: E731
     for _ in range(5):
         assert api.post(SEND, BAD, "operator").status_code == 202
     assert asked() == 1
@@ -151,14 +152,14 @@ class TestDryRun:
     def dry_run(self, api: Api, **fields: Any) -> list[Any]:
         answer = api.post(f"{PATH}/try", fields, "operator")
         assert answer.status_code == 200, answer.json
-        found: list[Any] = answer.json["data"]
-        return found
+        outcomes: list[Any] = answer.json["data"]
+        return outcomes
 
     def test_dry_run_combines_an_untested_mapper_with_stored_mappers(self, api, stored):
         stored.append(mapper())
         new = mapper(id="new", pattern={"x": {"$exists": True}}, fields={"component": "$.x", "state": 1}, tests=[])
         reported = self.dry_run(api, rules=[new], payloads=[BAD, [{"x": "db"}], 5])
-        assert [(each["outcome"], [step["rule"] for step in each["trail"]]) for each in reported] == [
+        assert [(outcome["outcome"], [step["rule"] for step in outcome["trail"]]) for outcome in reported] == [
             ("accepted", ["m"]),
             ("accepted", ["new"]),
             ("refused", []),

@@ -44,19 +44,20 @@ def stored_alarm(**facts: Any) -> Alarm:
 @pytest.fixture
 def stored(api):
     """The rules that the database has."""
-    found: list[Document] = []
+    documents: list[Document] = []
     api.database.answers |= {
         notification_rules_routes.RULES.thing.get: lambda name: next(
-            (notifier_settings.mask_settings(each | FACTS) for each in found if each["id"] == name), None
+            (notifier_settings.mask_settings(document | FACTS) for document in documents if document["id"] == name),
+            None,
         ),
         rules.read_if_changed: lambda _kinds, _known: Rules(
-            {}, {"notification-rule": found, "absence": []} | DIRECTORY
+            {}, {"notification-rule": documents, "absence": []} | DIRECTORY
         ),
         alarms.by_ids: lambda ids: [stored_alarm()] if "a1" in ids else [],
         inactive_contacts.find_ids: lambda: (),
         notifications.add: lambda _write: None,
     }
-    return found
+    return documents
 
 
 def test_a_rule_is_shown_without_its_secrets(api, stored):
@@ -89,7 +90,7 @@ def test_dry_run_previews_notifications_without_sending_them(api, stored):
     assert previews[2]["subject"] == "[resolved] web1/disk: opened, resolve"
     assert "Its check did not recover." in previews[2]["body"]
     alone = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new[:1], "alone": True}, "operator")
-    assert [each["rule"] for each in alone.json["data"]] == ["replaced"]
+    assert [preview["rule"] for preview in alone.json["data"]] == ["replaced"]
     answer = api.post(f"{PATH}/try", {"alarm_ids": ["a1", "a2"]}, "operator")
     assert (answer.status_code, answer.json["field"], answer.json["value"]) == (400, "alarm_ids", "'a2'")
     assert api.post(f"{PATH}/try", {"alarm_ids": ["a1"]}, "reader").status_code == 403
@@ -127,14 +128,16 @@ def test_rule_test_message_goes_to_all_current_recipients(api, stored):
 
 
 def test_notifier_kinds_are_listed_with_their_settings_schemas(api):
-    found = {each["kind"]: each["settings"] for each in api.get("/api/v1/notifiers", "reader").json["data"]}
-    assert set(found) == set(notifiers().things)
-    assert "url" in found["webhook"]["$defs"]["WebhookSettings"]["properties"]
+    settings_by_kind = {
+        notifier["kind"]: notifier["settings"] for notifier in api.get("/api/v1/notifiers", "reader").json["data"]
+    }
+    assert set(settings_by_kind) == set(notifiers().things)
+    assert "url" in settings_by_kind["webhook"]["$defs"]["WebhookSettings"]["properties"]
 
 
 def test_a_notification_that_failed_is_tried_again(api):
     names = {"alarm_id": "a1", "entity_id": "component:web", "event_id": "e1", "happened": ["opened"]}
-    found = {
+    notification = {
         "_id": "n1",
         "rule": "r",
         **names,
@@ -144,19 +147,19 @@ def test_a_notification_that_failed_is_tried_again(api):
         "alert": {"state": 2},
     }
     api.database.answers |= {
-        notifications.get: lambda name: found if name == "n1" else None,
-        notifications.retry: lambda *_retry: found["state"] == "failed",
+        notifications.get: lambda name: notification if name == "n1" else None,
+        notifications.retry: lambda *_retry: notification["state"] == "failed",
     }
     path = "/api/v1/notifications/n1"
     assert api.get(path, "reader").json["data"][0]["alert"] == {"state": 2}
     assert api.post(f"{path}/retry").status_code == 202
     assert api.database.calls_of(notifications.retry) == [["n1", "some-admin", NOW]]
-    found["state"] = "sent"
+    notification["state"] = "sent"
     answer = api.post(f"{path}/retry")
     assert (answer.status_code, answer.json["detail"]) == (
         409,
         "the notification n1 has not failed: it is sent",
     )
-    found |= {"state": "folded", "digest": "d1"}
+    notification |= {"state": "folded", "digest": "d1"}
     assert api.post(f"{path}/retry").json["detail"].endswith("it is folded; retry its digest d1")
     assert api.post("/api/v1/notifications/n2/retry").status_code == 404

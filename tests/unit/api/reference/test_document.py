@@ -98,7 +98,7 @@ def test_manual_mentions_only_existing_endpoints():
     run = [f"{verb.upper()} /api/v1/{path}" for verb, path in re.findall(r"(?m)^(get|post) '?([^\s?']+)", PAGES)]
     assert named
     assert run
-    routes = "|".join(re.sub(r"\{\w+\}", "[^/]+", f"{each.method} {each.shown_path}") for each in ENDPOINTS)
+    routes = "|".join(re.sub(r"\{\w+\}", "[^/]+", f"{endpoint.method} {endpoint.shown_path}") for endpoint in ENDPOINTS)
     assert [call for call in named + run if not re.fullmatch(routes, call)] == []
 
 
@@ -124,13 +124,13 @@ def schemas(node: object) -> Iterator[dict[str, Any]]:
 
 @pytest.mark.full
 def test_every_schema_is_valid_and_accepts_its_defaults_and_examples(served):
-    found = list(schemas(served))
-    assert len(found) > 200
-    for schema in found:
+    all_schemas = list(schemas(served))
+    assert len(all_schemas) > 200
+    for schema in all_schemas:
         Draft202012Validator.check_schema(schema)
-        for each in (schema, *schema.get("properties", {}).values()):
-            if "default" in each:
-                assert validator(each).is_valid(each["default"]), each
+        for subschema in (schema, *schema.get("properties", {}).values()):
+            if "default" in subschema:
+                assert validator(subschema).is_valid(subschema["default"]), subschema
     example = served["paths"]["/api/v1/events"]["post"]["requestBody"]["content"]["application/json"]
     assert validator(example["schema"]).is_valid(example["example"])
 

@@ -50,18 +50,18 @@ def test_page_shows_each_endpoint_with_a_curl_example(api, text):
 
 
 def test_every_link_resolves(api, text):
-    found = ParsedPage(text)
-    assert len(found.ids) == len(set(found.ids))
-    assert {link[1:] for link in found.links if link.startswith("#")} <= set(found.ids)
-    for link in (each if each[0] == "#" else urljoin(PAGE, each) for each in found.links):
+    page = ParsedPage(text)
+    assert len(page.ids) == len(set(page.ids))
+    assert {link[1:] for link in page.links if link.startswith("#")} <= set(page.ids)
+    for link in (href if href[0] == "#" else urljoin(PAGE, href) for href in page.links):
         assert link.startswith(("#", "/")), "nothing of another site"
         assert link.startswith("#") or api.get(link, "reader").status_code == 200
 
 
 def test_page_has_no_scripts_and_its_csp_forbids_them(api, text):
-    found = ParsedPage(text)
-    assert not found.tags & {"script", "style", "iframe"}
-    assert found.inline == []
+    page = ParsedPage(text)
+    assert not page.tags & {"script", "style", "iframe"}
+    assert page.inline == []
     policy = api.get(PAGE, None).headers["Content-Security-Policy"]
     assert re.match(r"default-src 'none'; style-src 'self';", policy)
 

@@ -28,23 +28,23 @@ def rule(name: str = "r", kind: str = "drop", **fields: Any) -> Document:
 @pytest.fixture
 def stored(api):
     """The rules that the database has, by kind; stored ones are added."""
-    found: dict[str, list[Document]] = {"event-filter": [], "table": []}
+    documents_by_kind: dict[str, list[Document]] = {"event-filter": [], "table": []}
 
     def put(sent: Any, _author: str, _rev: int | None) -> Document:
         document: Document = rules.document_of(sent)
-        found["event-filter"].append(document)
+        documents_by_kind["event-filter"].append(document)
         return document | FACTS
 
     api.database.answers |= {
         event_filters_routes.RULES.put: put,
         event_filters_routes.RULES.thing.get: lambda _name: None,
         tables_routes.ROWS.put: lambda sent, _author, _rev: rules.document_of(sent) | FACTS,
-        rules.read_if_changed: lambda _kinds, _known: Rules({}, found),
+        rules.read_if_changed: lambda _kinds, _known: Rules({}, documents_by_kind),
         event_log.get: lambda name: (
             {"_id": name, "received": TIME, "entity_id": "x", **event(component="stored")} if name == "e9" else None
         ),
     }
-    return found
+    return documents_by_kind
 
 
 def test_post_creates_a_rule(api, stored):
@@ -92,8 +92,8 @@ class TestDryRun:
     def dry_run(self, api: Api, **fields: Any) -> list[Any]:
         answer = api.post(f"{PATH}/try", fields, "operator")
         assert answer.status_code == 200, answer.json
-        found: list[Any] = answer.json["data"]
-        return found
+        outcomes: list[Any] = answer.json["data"]
+        return outcomes
 
     def test_dry_run_combines_submitted_and_stored_rules(self, api, stored):
         tag = {"type": "tags", "add": ["seen"]}
@@ -109,13 +109,13 @@ class TestDryRun:
     def test_dry_run_uses_submitted_lookup_tables(self, api, stored):
         stored["table"].append({"id": "t", "rows": {"web1": {"team": "old"}}})
         lookup = {"type": "lookup", "table": "t", "key": "{{ component }}", "fields": {"team": "infos.team"}}
-        found = self.dry_run(
+        outcomes = self.dry_run(
             api,
             rules=[rule(kind="enrich", actions=[lookup])],
             tables=[{"id": "t", "rows": {"web1": {"team": "new"}}}],
             events=[event()],
         )
-        assert found[0]["event"]["extra"]["infos"] == {"team": "new"}
+        assert outcomes[0]["event"]["extra"]["infos"] == {"team": "new"}
 
     def test_dry_run_accepts_the_id_of_a_stored_event(self, api, stored):
         assert stored["event-filter"] == []

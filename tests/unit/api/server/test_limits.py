@@ -33,65 +33,65 @@ class TestPool:
     """A pool, and leases of it."""
 
     def test_a_client_that_exceeds_its_share_of_the_pool_gets_503(self):
-        found = pool()
-        found.take("a", 2)
+        shared_pool = pool()
+        shared_pool.take("a", 2)
         with pytest.raises(RequestError) as refused:
-            found.take("a")
+            shared_pool.take("a")
         assert (refused.value.status, refused.value.headers["Retry-After"]) == (503, "2")
-        found.take("b", 2)
+        shared_pool.take("b", 2)
         with pytest.raises(RequestError):
-            found.take("c")
-        found.give("b")
-        found.take("c")
-        assert found.taken == 4
+            shared_pool.take("c")
+        shared_pool.give("b")
+        shared_pool.take("c")
+        assert shared_pool.taken == 4
 
     def test_oversized_pool_request_is_rejected_without_waiting(self):
         with pytest.raises(RequestError):
             pool(patience=1000.0).take("a", 3)
 
     def test_waiter_acquires_released_capacity(self):
-        found = pool(patience=30.0)
-        found.take("a", 2)
+        shared_pool = pool(patience=30.0)
+        shared_pool.take("a", 2)
         with ThreadPoolExecutor(1) as threads:
-            waiting = threads.submit(found.take, "a")
-            found.give("a")
+            waiting = threads.submit(shared_pool.take, "a")
+            shared_pool.give("a")
             waiting.result()
-        assert found.taken == 2
+        assert shared_pool.taken == 2
 
     def test_one_client_may_fill_only_half_of_the_wait_queue(self):
-        found = pool(patience=30.0, waiting=2)
-        found.take("a", 2)
+        shared_pool = pool(patience=30.0, waiting=2)
+        shared_pool.take("a", 2)
         begun = threading.Event()
 
         def wait():
             begun.set()
-            found.take("a")
+            shared_pool.take("a")
 
         with ThreadPoolExecutor(1) as threads:
             waiting = threads.submit(wait)
             assert begun.wait(30)
-            while not found._waiting["a"]:
+            while not shared_pool._waiting["a"]:
                 assert not waiting.done()
             with pytest.raises(RequestError):
-                found.take("a")
-            found.give("a")
+                shared_pool.take("a")
+            shared_pool.give("a")
             waiting.result()
 
     def test_lease_releases_its_capacity_exactly_once(self):
-        found = pool()
-        lease = Lease(found, "a")
+        shared_pool = pool()
+        lease = Lease(shared_pool, "a")
         lease.grow(1)
         lease.grow(1)
-        assert found.taken == 2
+        assert shared_pool.taken == 2
         lease.end()
         lease.end()
-        assert found.taken == 0
+        assert shared_pool.taken == 0
 
     def test_capacity_is_released_after_an_exception(self):
-        found = pool()
-        with pytest.raises(KeyError), found.held("a"):
+        shared_pool = pool()
+        with pytest.raises(KeyError), shared_pool.held("a"):
             raise KeyError
-        assert found.taken == 0
+        assert shared_pool.taken == 0
 
 
 class TestBodies:
@@ -185,8 +185,8 @@ class TestWorker:
         ],
     )
     def test_http_parse_error_does_not_echo_the_request(self, error, status):
-        found, detail = status_and_detail(error)
-        assert found == status
+        actual_status, detail = status_and_detail(error)
+        assert actual_status == status
         assert "SECRET" not in detail
 
     @pytest.mark.parametrize(

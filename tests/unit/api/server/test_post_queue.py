@@ -92,8 +92,8 @@ def test_a_large_post_is_delayed_while_the_engines_are_lagging(monkeypatch, size
     left = list(reports)
 
     def instances(*_):
-        if found := left.pop(0):
-            return [found]
+        if report := left.pop(0):
+            return [report]
         raise StoreError("away")
 
     monkeypatch.setattr("canopsis.store.coordination.leases.instances", instances)

@@ -12,8 +12,8 @@ DISK = {"kind": "disk", "name": "var/log", "left": 60}
 
 def test_forecast_is_reported_without_making_the_site_unhealthy():
     api = working()
-    found = [forecast.build_forecast("h1", Limit(**DISK)), forecast.build_forecast("h1", Limit("memory"))]
-    api.database.answers[forecasts.current] = lambda: found
+    current_forecasts = [forecast.build_forecast("h1", Limit(**DISK)), forecast.build_forecast("h1", Limit("memory"))]
+    api.database.answers[forecasts.current] = lambda: current_forecasts
     [status] = api.get("/api/v1/status", "reader").json["data"]
     assert status["forecasts"][0] == DISK | {"host": "h1", "state": "critical"}
     assert (status["healthy"], status["state"], status["problems"]) == (True, "well", [])

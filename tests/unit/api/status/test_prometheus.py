@@ -30,11 +30,13 @@ Samples = dict[tuple[str, ...], float]
 
 def samples(text: str) -> dict[str, Samples]:
     """Return the values of each metric by the values of its labels, in their order."""
-    found: dict[str, Samples] = {}
+    metrics: dict[str, Samples] = {}
     for family in text_string_to_metric_families(text):
         for sample in family.samples:
-            found.setdefault(sample.name, {})[tuple(sample.labels[name] for name in LABELS[sample.name])] = sample.value
-    return found
+            metrics.setdefault(sample.name, {})[tuple(sample.labels[name] for name in LABELS[sample.name])] = (
+                sample.value
+            )
+    return metrics
 
 
 def scrape(api: Api) -> dict[str, Samples]:
@@ -51,33 +53,38 @@ class TestMetrics:
         ]
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
-        found = scrape(api)
-        assert found.keys() == LABELS.keys() - {SILENT, "canopsis_forecast_seconds"}
-        assert found["canopsis_build_info"] == {(__version__,): 1}
-        assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
-        assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 0}
-        assert found["canopsis_instance_up"][("worker", LIVING["_id"])] == 1
-        assert found["canopsis_partitions_unread"] == {("worker",): 0}
-        assert found["canopsis_engine_events_in_total"] == {(LIVING["_id"], "alarm"): 9}
-        outcomes = {labels[2]: value for labels, value in found["canopsis_engine_events_total"].items()}
+        metrics = scrape(api)
+        assert metrics.keys() == LABELS.keys() - {SILENT, "canopsis_forecast_seconds"}
+        assert metrics["canopsis_build_info"] == {(__version__,): 1}
+        assert metrics["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
+        assert metrics["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 0}
+        assert metrics["canopsis_instance_up"][("worker", LIVING["_id"])] == 1
+        assert metrics["canopsis_partitions_unread"] == {("worker",): 0}
+        assert metrics["canopsis_engine_events_in_total"] == {(LIVING["_id"], "alarm"): 9}
+        outcomes = {labels[2]: value for labels, value in metrics["canopsis_engine_events_total"].items()}
         assert outcomes == {"forwarded": 6, "dropped": 2, "dead": 1}
-        assert found["canopsis_engine_seconds_total"] == {(LIVING["_id"], "alarm"): 0.5}
-        assert found["canopsis_source_events_total"] == {(LIVING["_id"], "nagios/n1", "late"): 3}
-        assert found["canopsis_queue_messages"][("Engine_alarm.00",)] == 12
-        assert found["canopsis_queue_consumers"][("Engine_alarm.00",)] == 1
-        assert found["canopsis_alarms_open"][("critical", "true", "false", "true", "false")] == 4
-        assert sum(found["canopsis_alarms_open"].values()) == 4
-        assert found["canopsis_alarms_oldest_timestamp_seconds"] == {("critical", "true", "false", "true", "false"): 17}
-        assert found["canopsis_web_answers_total"][("404",)] >= 1
-        assert found["canopsis_web_seconds_total"][()] >= 0.5
-        assert (found["canopsis_dead_letters_recent"], found["canopsis_notifications_waiting"]) == ({(): 5}, {(): 7})
+        assert metrics["canopsis_engine_seconds_total"] == {(LIVING["_id"], "alarm"): 0.5}
+        assert metrics["canopsis_source_events_total"] == {(LIVING["_id"], "nagios/n1", "late"): 3}
+        assert metrics["canopsis_queue_messages"][("Engine_alarm.00",)] == 12
+        assert metrics["canopsis_queue_consumers"][("Engine_alarm.00",)] == 1
+        assert metrics["canopsis_alarms_open"][("critical", "true", "false", "true", "false")] == 4
+        assert sum(metrics["canopsis_alarms_open"].values()) == 4
+        assert metrics["canopsis_alarms_oldest_timestamp_seconds"] == {
+            ("critical", "true", "false", "true", "false"): 17
+        }
+        assert metrics["canopsis_web_answers_total"][("404",)] >= 1
+        assert metrics["canopsis_web_seconds_total"][()] >= 0.5
+        assert (metrics["canopsis_dead_letters_recent"], metrics["canopsis_notifications_waiting"]) == (
+            {(): 5},
+            {(): 7},
+        )
 
     def test_silent_source_is_exported_and_counted_as_a_warning(self):
         api = working()
         api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
-        found = scrape(api)
-        assert found[SILENT] == {("nagios", "n1"): 17}
-        assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 1}
+        metrics = scrape(api)
+        assert metrics[SILENT] == {("nagios", "n1"): 17}
+        assert metrics["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 1}
 
     def test_unnotified_alarms_of_all_rules_are_summed(self):
         api = working()
@@ -97,9 +104,9 @@ class TestMetrics:
         assert api.get("/metrics", "reader").status_code == 503, "nobody can be known by a key"
         api.database.away, api.database.users = "", key
         api.broker.away = "Connection refused"
-        found = scrape(api)
-        assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 0}
-        assert "canopsis_queue_messages" not in found
+        metrics = scrape(api)
+        assert metrics["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 0}
+        assert "canopsis_queue_messages" not in metrics
 
     def test_open_alarms_are_counted_at_most_every_ten_seconds(self, monkeypatch):
         api = working()
@@ -127,14 +134,14 @@ class TestShipped:
     @pytest.mark.parametrize("name", ["rules.yml", "dashboard.json"])
     def test_shipped_promql_expressions_use_only_exported_metrics(self, name):
         text = (DOCS / "prometheus" / name).read_text()
-        found = set(re.findall(r"\bcanopsis_[a-z_]+", "\n".join(_expressions(yaml.safe_load(text)))))
-        assert found
-        assert found <= LABELS.keys()
+        metric_names = set(re.findall(r"\bcanopsis_[a-z_]+", "\n".join(_expressions(yaml.safe_load(text)))))
+        assert metric_names
+        assert metric_names <= LABELS.keys()
 
     def test_dashboard_is_valid_json_with_unique_panel_ids(self):
-        found = json.loads((DOCS / "prometheus" / "dashboard.json").read_text())
-        assert found["uid"] == "canopsis"
-        assert len({panel["id"] for panel in found["panels"]}) == len(found["panels"])
+        dashboard = json.loads((DOCS / "prometheus" / "dashboard.json").read_text())
+        assert dashboard["uid"] == "canopsis"
+        assert len({panel["id"] for panel in dashboard["panels"]}) == len(dashboard["panels"])
 
 
 def _expressions(found: Any) -> list[str]:

@@ -27,17 +27,17 @@ WORKING = [
 def working(**settings: Any) -> Api:
     """Return an application for a healthy site."""
     api = Api(**{"chain": CHAIN} | settings)
-    api.database.living = [dict(each) for each in WORKING]
+    api.database.living = [dict(instance) for instance in WORKING]
     api.broker.waiting = {"Engine_cleaner_events": 0, "Engine_alarm.00": 0}
     return api
 
 
 def reported_problems(api: Api) -> list[tuple[str, str]]:
     """Return the severity and location of each problem, and check that the overall status agrees."""
-    [found] = api.get("/api/v1/status", "reader").json["data"]
-    assert found["healthy"] is not bool(found["problems"])
-    assert all(problem["what"] for problem in found["problems"])
-    return [(problem["severity"], problem["where"]) for problem in found["problems"]]
+    [status] = api.get("/api/v1/status", "reader").json["data"]
+    assert status["healthy"] is not bool(status["problems"])
+    assert all(problem["what"] for problem in status["problems"])
+    return [(problem["severity"], problem["where"]) for problem in status["problems"]]
 
 
 class TestStatus:
@@ -93,31 +93,31 @@ class TestStatus:
     def test_crash_looping_process_is_reported_with_its_last_error(self):
         api = working()
         api.database.living[0] |= {"starts": [200.0, 100.0, 5.0], "error": "ValueError: year -2"}
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        [problem] = found["problems"]
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        [problem] = status["problems"]
         assert (problem["severity"], problem["where"]) == ("down", "cleaner:h1:1")
         assert problem["what"] == "keeps crashing: 3 starts in 5 minutes, last error: ValueError: year -2"
 
     def test_a_silent_source_leaves_the_site_healthy_and_ready(self):
         api = working()
         api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert [(problem["severity"], problem["where"]) for problem in found["problems"]] == [
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        assert [(problem["severity"], problem["where"]) for problem in status["problems"]] == [
             ("warning", "source nagios/n1")
         ]
-        assert found["silent_sources"] == [{"connector": "nagios", "connector_name": "n1", "silent_since": 17.0}]
-        assert (found["healthy"], found["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
+        assert status["silent_sources"] == [{"connector": "nagios", "connector_name": "n1", "silent_since": 17.0}]
+        assert (status["healthy"], status["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
 
     def test_unnotified_alarms_are_reported_and_leave_the_site_healthy_and_ready(self):
         api = working()
         api.database.answers[alarms.count_unnotified] = lambda: [UnnotifiedAlarms("night", "gap", 3)]
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        [problem] = found["problems"]
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        [problem] = status["problems"]
         assert (problem["severity"], problem["where"]) == ("warning", "notification rule night")
         assert problem["what"] == "nobody was notified of 3 alarms: nobody is on call"
         assert "add an override; set fallback in the kind notification-settings, id default" in problem["todo"]
-        assert found["unnotified"] == [{"rule": "night", "reason": "gap", "count": 3}]
-        assert (found["healthy"], found["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
+        assert status["unnotified"] == [{"rule": "night", "reason": "gap", "count": 3}]
+        assert (status["healthy"], status["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
 
     def test_failing_destinations_and_inactive_contacts_are_warnings(self):
         api = working()
@@ -127,14 +127,14 @@ class TestStatus:
         ]
         bob = InactiveContact("bob", "Bob", "bob", "disabled", (Dependent("notification-rule", "night"),))
         api.database.answers[inactive_contacts.find_in_use] = lambda _now: [bob]
-        [found] = api.get("/api/v1/status", "reader").json["data"]
-        assert [f"{problem['where']}: {problem['what']}" for problem in found["problems"]] == [
+        [status] = api.get("/api/v1/status", "reader").json["data"]
+        assert [f"{problem['where']}: {problem['what']}" for problem in status["problems"]] == [
             "mail to ann@example.org: the latest notification was not delivered: 550 no such user",
             "receiver chat: the latest notification has been retried for minutes: 503",
             "contact Bob: is not notified, because the user bob is disabled. This affects: notification rule night",
         ]
-        assert found["healthy"]
-        assert found["failing_destinations"] == 2
+        assert status["healthy"]
+        assert status["failing_destinations"] == 2
 
     def test_addresses_are_masked_without_the_right_to_read_contacts(self):
         api = working()
@@ -168,7 +168,7 @@ class TestStatus:
         assert ready.refusals() == []
         clock[0] = readiness.GRACE + 1
         assert ready.refusals() == ["new events are not read by any process"]
-        api.database.living = [dict(each) for each in WORKING]
+        api.database.living = [dict(instance) for instance in WORKING]
         assert ready.refusals() == ["new events are not read by any process"], "an answer is kept for a second"
         clock[0] += 2
         assert ready.refusals() == []

@@ -72,11 +72,11 @@ def test_history_returns_each_changed_alarm_once_in_its_latest_state():
     known = History("1")
     known.add(ChangedAlarms("2", {"a1": alarm(state=1), "a2": alarm(_id="a2")}))
     known.add(ChangedAlarms("3", {"a1": alarm(state=2)}))
-    assert [(each["_id"], each["state"]) for each in message_data(known.after("1", 0))["changed"]] == [
+    assert [(alarm["_id"], alarm["state"]) for alarm in message_data(known.after("1", 0))["changed"]] == [
         ("a2", 2),
         ("a1", 2),
     ]
-    assert [each["_id"] for each in message_data(known.after("2", 0))["changed"]] == ["a1"]
+    assert [alarm["_id"] for alarm in message_data(known.after("2", 0))["changed"]] == ["a1"]
     assert message_data(known.after("3", 0)) == {}
 
 

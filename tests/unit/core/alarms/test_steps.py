@@ -29,10 +29,10 @@ def flapping(steps: int) -> Alarm:
 def all_steps(alarm: Alarm, segments: list[Segment]) -> list[Step]:
     """Return all steps of an alarm, including the archived ones."""
     there = {segment.id: segment for segment in segments}
-    found, older = split_counter(alarm.steps)[1], alarm.older
+    steps, older = split_counter(alarm.steps)[1], alarm.older
     while older:
-        found, older = there[older].steps + found, there[older].older
-    return found
+        steps, older = there[older].steps + steps, there[older].older
+    return steps
 
 
 def names() -> SegmentIdFactory:

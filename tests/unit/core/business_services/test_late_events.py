@@ -39,9 +39,9 @@ def service(name, *members, **fields):
 
 @pytest.fixture
 def evidence():
-    found = Evidence(Journal())
-    found.add_member(DB, ("poller",))
-    return found
+    member_evidence = Evidence(Journal())
+    member_evidence.add_member(DB, ("poller",))
+    return member_evidence
 
 
 def report_outage(evidence, start, stop, entity_id=DB, **fields):
@@ -54,8 +54,8 @@ def replayed(evidence, start=1, **sla):
     graph = Graph([service("shop", {"business_service": "data"}, sla=sla), service("data", {"entity": DB})])
     graph.set_status(DB, evidence.status(DB))
     graph.settle()
-    found = replay_journal(graph, graph.nodes["shop"], evidence, start=start, changed={DB}, alarm_ids={})
-    return {moment: Sla().category(health.status) for moment, health in found}
+    intervals = replay_journal(graph, graph.nodes["shop"], evidence, start=start, changed={DB}, alarm_ids={})
+    return {moment: Sla().category(health.status) for moment, health in intervals}
 
 
 def test_a_bounded_journal_keeps_the_recent_past_across_a_restart(monkeypatch):
@@ -67,12 +67,16 @@ def test_a_bounded_journal_keeps_the_recent_past_across_a_restart(monkeypatch):
             journal.append(KEY, Status(second % 3), second)
             journal.mark_edited("shop", second)
         new, expired = journal.take_batches(second)
-        stored = [each for each in (*stored, *new) if each not in expired]
+        stored = [batch for batch in (*stored, *new) if batch not in expired]
     assert (len(stored), journal.take_batches(50), journal.active_ids("alarm")) == (3, ([], []), {"old", DB})
     assert journal.take_backdated(50)[KEY] == 1
-    for each in (journal, Journal(stored)):
-        assert (each.complete_since, each.edited, KEY in each.last_changes(48)) == (47, {"shop": 49}, True)
-        assert [each.status(KEY, second).state for second in range(46, 50)] == [1, 2, 0, 1]
+    for checked_journal in (journal, Journal(stored)):
+        assert (checked_journal.complete_since, checked_journal.edited, KEY in checked_journal.last_changes(48)) == (
+            47,
+            {"shop": 49},
+            True,
+        )
+        assert [checked_journal.status(KEY, second).state for second in range(46, 50)] == [1, 2, 0, 1]
 
 
 def test_a_late_recovery_overrules_a_later_acknowledgement(evidence):
@@ -100,12 +104,12 @@ def test_a_replay_includes_soft_host_checks_and_windows(evidence):
 
 
 def test_a_host_matters_as_long_as_it_has_a_member(evidence):
-    for each in (PING, "component:db"):
-        evidence.add_member(each, ())
+    for entity_id in (PING, "component:db"):
+        evidence.add_member(entity_id, ())
     assert (evidence.affected_by(("silent", "poller")), evidence.affected_by(GAP)) == ([DB], ())
-    for each in ("component:db", PING, DB):
+    for entity_id in ("component:db", PING, DB):
         assert evidence.matters("component:db")
-        evidence.remove_member(each)
+        evidence.remove_member(entity_id)
     assert not evidence.matters("component:db")
 
 
@@ -147,8 +151,8 @@ def alarm(**fields):
     ],
 )
 def test_a_change_has_the_time_at_which_it_really_happened(before, after, expected):
-    found = member_changes(check(), before, after, now=NOW + 99, soft_since=0, unrecovered=alarm(resolved=NOW - 60))
-    assert [(each.start - NOW, each.status) for each in found] == expected
+    changes = member_changes(check(), before, after, now=NOW + 99, soft_since=0, unrecovered=alarm(resolved=NOW - 60))
+    assert [(change.start - NOW, change.status) for change in changes] == expected
 
 
 @pytest.mark.parametrize(("hosts", "is_indirect"), [([], True), (["db"], False)])
@@ -188,7 +192,7 @@ def test_a_skipped_replay_would_have_found_no_change():
     chance, hosts, skipped = random.Random(1), [f"component:h{number}" for number in range(6)], 0
     statuses = [HEALTHY, HEALTHY, HEALTHY, DOWN, DOWN, Status(1), Status(3, no_data="silent"), EXCUSED]
     for _ in range(500):
-        members = [{"entity": each, "weight": chance.choice([0.5, 1, 2])} for each in hosts]
+        members = [{"entity": host, "weight": chance.choice([0.5, 1, 2])} for host in hosts]
         members[0]["states"] = {"ok": "critical", "critical": "ok"}
         needs = chance.choice(["all", "any", 2, "50%", "all but 1", "exactly one"])
         pool = service("pool", *members, needs=needs, warn_below=chance.choice(["", 3]))
@@ -218,13 +222,18 @@ def test_an_edited_graph_equals_one_built_from_scratch():
     for _ in range(200):
         name, *deleted = chance.sample("abcd", chance.choice([1, 1, 2]))
         definitions[name] = service(name, *chance.sample(members, 3), needs=chance.choice(["all", "any"]))
-        definitions = {key: each for key, each in definitions.items() if key not in deleted}
+        definitions = {key: definition for key, definition in definitions.items() if key not in deleted}
         graph.adopt(loaded_graph([definitions[name]]), deleted)
         results = []
-        for each in (graph, loaded_graph(definitions.values())):
-            each.put_entity("component:h1", subject_of("component:h1", UNKNOWN), DOWN)
-            each.settle()
-            results.append(({key: (x.status, x.counts, x.total) for key, x in each.nodes.items()}, set(each.members)))
+        for checked_graph in (graph, loaded_graph(definitions.values())):
+            checked_graph.put_entity("component:h1", subject_of("component:h1", UNKNOWN), DOWN)
+            checked_graph.settle()
+            results.append(
+                (
+                    {key: (x.status, x.counts, x.total) for key, x in checked_graph.nodes.items()},
+                    set(checked_graph.members),
+                )
+            )
         assert results[0] == results[1]
 
 

@@ -104,8 +104,10 @@ def test_a_period_that_has_just_begun_has_no_result():
     ],
 )
 def test_the_budget_alarm_warns_at_a_quarter_of_the_budget_and_is_critical_only_on_request(sla, down, state, text):
-    found, output = budget_state(BusinessService(id="shop", members=[], sla=sla), down, june_figures(down, sla=sla))
-    assert found == state
+    actual_state, output = budget_state(
+        BusinessService(id="shop", members=[], sla=sla), down, june_figures(down, sla=sla)
+    )
+    assert actual_state == state
     assert text in output
 
 

@@ -242,7 +242,7 @@ def test_parent_service_lookup_is_recursive_but_member_entity_lookup_is_not():
 
 
 def test_the_fingerprint_changes_only_with_the_definition():
-    first, same, other = (service(members=[{"entity": "a"}], sla={"target": each}) for each in (99, 99, 98))
+    first, same, other = (service(members=[{"entity": "a"}], sla={"target": target}) for target in (99, 99, 98))
     assert first.fingerprint == same.fingerprint != other.fingerprint
 
 
@@ -251,8 +251,8 @@ def test_a_replay_shows_no_outage_for_a_failover_within_one_second():
         entity_id: transitions_of(Interval(t, t + 1, state, False) for t, state in enumerate(states))
         for entity_id, states in {"component:h0": [0, 2, 2], "component:h1": [2, 0, 2]}.items()
     }
-    found = replay(evaluated([OK, OK], needs="any"), timelines)
-    assert list(found) == [("shop", (0, NO_RESERVE)), ("shop", (2, CRITICAL))]
+    changes = replay(evaluated([OK, OK], needs="any"), timelines)
+    assert list(changes) == [("shop", (0, NO_RESERVE)), ("shop", (2, CRITICAL))]
 
 
 def test_nesting_depth_is_the_longest_chain_and_excludes_cycles():

@@ -75,9 +75,9 @@ def test_defaults_are_left_out_at_every_level():
     ],
 )
 def test_time_is_exported_as_local_time_unless_ambiguous(zone, field, given_as, written):
-    found = form(DROP | {"timezone": zone, field: given_as})
-    assert found[field] == written
-    assert form(found) == found
+    document = form(DROP | {"timezone": zone, field: given_as})
+    assert document[field] == written
+    assert form(document) == document
 
 
 TEXTS = st.text(st.characters(codec="utf-8")) | st.text("0123456789eExo.:_-+ \n#~<=TZ", max_size=8)

@@ -77,7 +77,9 @@ def test_decision_trail_length_is_bounded():
     for number in range(MAX_DECISIONS + 5):
         known.note(event, Decision("event_filter", "enriched", str(number)))
     known.add(known)
-    assert [each.rule for each in known.trail[event.event_id]] == [str(number) for number in range(MAX_DECISIONS)]
+    assert [decision.rule for decision in known.trail[event.event_id]] == [
+        str(number) for number in range(MAX_DECISIONS)
+    ]
 
 
 def test_envelope_carries_the_alert_of_its_event():

@@ -80,8 +80,8 @@ def test_facts_convert_between_flat_and_nested_form():
 
 
 def test_diff_distinguishes_true_from_1_and_defaults_enabled_to_true():
-    found = differences({"infos.a": 1, "team": "x"}, {"infos.a": True, "team": "x", "enabled": False})
-    assert found == [Difference("enabled", before=True, after=False), Difference("infos.a", before=1, after=True)]
+    changes = differences({"infos.a": 1, "team": "x"}, {"infos.a": True, "team": "x", "enabled": False})
+    assert changes == [Difference("enabled", before=True, after=False), Difference("infos.a", before=1, after=True)]
 
 
 def test_edited_fields_are_pinned_against_events_and_removed_fields_are_unpinned():

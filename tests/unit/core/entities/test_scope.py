@@ -28,16 +28,20 @@ WEB, DISKS = Scope((frozenset({"web*"}),)), Scope((frozenset({"*/disk"}),))
     ],
 )
 def test_scope_pattern_matches_complete_names_only(pattern, held, not_held):
-    found = Scope((frozenset({pattern}),))
-    assert [each for each in [*held, *not_held] if found.holds(each)] == held
+    pattern_scope = Scope((frozenset({pattern}),))
+    assert [entity_id for entity_id in [*held, *not_held] if pattern_scope.holds(entity_id)] == held
     # MongoDB queries use these expressions.
-    assert [each for each in [*held, *not_held] if all(re.search(wanted, each) for wanted in found.expressions)] == held
+    assert [
+        entity_id
+        for entity_id in [*held, *not_held]
+        if all(re.search(wanted, entity_id) for wanted in pattern_scope.expressions)
+    ] == held
 
 
 def test_intersection_holds_only_entities_in_both_scopes():
     both = intersect_scopes(WEB, DISKS)
     assert both is not None
-    assert [both.holds(id_of(*each)) for each in (("web1", "disk"), ("web1", "load"), ("db1", "disk"))] == [1, 0, 0]
+    assert [both.holds(id_of(*names)) for names in (("web1", "disk"), ("web1", "load"), ("db1", "disk"))] == [1, 0, 0]
     assert intersect_scopes(None, None) is None
     assert intersect_scopes(WEB, None) == intersect_scopes(None, WEB) == intersect_scopes(WEB, WEB) == WEB
 
@@ -95,15 +99,15 @@ def of_facts(*facts: str, perimeter: tuple[str, ...] = ()) -> Scope | None:
 
 
 def test_a_scope_by_team_matches_no_entity_until_its_members_are_looked_up():
-    found = of_facts("team:network", perimeter=("db1",))
-    assert found is not None
+    team_scope = of_facts("team:network", perimeter=("db1",))
+    assert team_scope is not None
     ids = [id_of("db1"), id_of("a/b"), id_of("a/b", "new"), id_of("a/b", "db"), id_of("c", "own"), id_of("c")]
     ids.append(connector_id("a/b", "x"))
-    assert [each for each in ids if found.holds(each)] == ids[:1]
+    assert [entity_id for entity_id in ids if team_scope.holds(entity_id)] == ids[:1]
     members = Members(frozenset({"a%2Fb"}), but=frozenset({ids[3]}), also=frozenset({ids[4]}))
-    resolved = found.resolved(lambda _selection: members)
-    assert [each for each in ids if resolved.holds(each)] == [*ids[:3], ids[4]]
-    assert resolved != found
+    resolved = team_scope.resolved(lambda _selection: members)
+    assert [entity_id for entity_id in ids if resolved.holds(entity_id)] == [*ids[:3], ids[4]]
+    assert resolved != team_scope
     assert of_facts() is None
 
 
@@ -144,15 +148,15 @@ def test_regexes_built_from_a_scopes_hosts_match_exactly_those_hosts():
     names = [f"web.{number}" for number in range(2000)]
     expressions = Members(frozenset(names[::2])).expressions
     assert len(expressions) > 1
-    found = [
+    matching_names = [
         name
         for name in (*names, "webx2")
         if any(re.search(expression, id_of(name, "disk")) for expression in expressions)
     ]
-    assert found == names[::2]
+    assert matching_names == names[::2]
     assert Members().expressions == ()
 
 
 def test_scope_filter_terms_are_translated_to_alarm_field_names():
-    found = selection.read('parent:sw1 infos."rack row":"b 2"', "facts")
-    assert found.terms == {("parents", frozenset({"sw1"})), ("infos.rack row", frozenset({"b 2"}))}
+    parsed_selection = selection.read('parent:sw1 infos."rack row":"b 2"', "facts")
+    assert parsed_selection.terms == {("parents", frozenset({"sw1"})), ("infos.rack row", frozenset({"b 2"}))}

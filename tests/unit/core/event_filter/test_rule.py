@@ -123,8 +123,10 @@ class TestCases2015:
         ids=str,
     )
     def test_rule_patterns_support_query_operators(self, pattern, matches):
-        found = apply_filters(filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW)
-        assert (found is not None) is matches
+        filter_result = apply_filters(
+            filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW
+        )
+        assert (filter_result is not None) is matches
 
     def test_invalid_pattern_is_reported_and_other_rules_still_apply(self):
         made = build_rule_set(KIND, [rule("bad", "drop", {"a": {"$near": 1}}), rule("good", "drop")], TABLES)
@@ -183,8 +185,8 @@ class TestActions:
         assert disk.extra == {"used": "93", "d": "sda1"}
 
     def test_unmatched_regex_group_sets_no_field(self):
-        found = enriched(event(output="ab"), {"type": "regex", "from": "output", "regex": "(?P<x>a)|(?P<y>z)"})
-        assert found.extra == {"x": "a"}
+        enriched_event = enriched(event(output="ab"), {"type": "regex", "from": "output", "regex": "(?P<x>a)|(?P<y>z)"})
+        assert enriched_event.extra == {"x": "a"}
 
     def test_tags_action_adds_and_removes_tags(self):
         tagged = enriched(
@@ -194,8 +196,10 @@ class TestActions:
 
     def test_lookup_action_copies_fields_from_a_table(self):
         fields = {"team": "infos.team", "floor": "extra.floor"}
-        found = enriched(event(), {"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": fields})
-        assert found.extra == {"infos": {"team": "ops"}, "floor": 3}
+        enriched_event = enriched(
+            event(), {"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": fields}
+        )
+        assert enriched_event.extra == {"infos": {"team": "ops"}, "floor": 3}
         optional = {"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": fields, "optional": True}
         assert enriched(event("db"), optional).extra == {"infos": {"team": "dba"}}
 
@@ -215,7 +219,7 @@ class TestActions:
             assert verdict.event.extra == {"a": {"b": [1, 3], "c": 2}}
 
     def test_append_and_remove_tolerate_missing_fields(self):
-        found = enriched(
+        enriched_event = enriched(
             event(l=["x"]),
             {"type": "append", "field": "l", "value": "x"},
             {"type": "append", "field": "new", "value": "y"},
@@ -223,7 +227,7 @@ class TestActions:
             {"type": "remove", "field": "l.a"},
             {"type": "remove", "field": "output"},
         )
-        assert found.extra == {"l": ["x"], "new": ["y"]}
+        assert enriched_event.extra == {"l": ["x"], "new": ["y"]}
 
     @pytest.mark.parametrize(
         ("action", "why"),

@@ -27,8 +27,8 @@ def test_resolving_one_alert_leaves_the_other_active():
 
 
 def test_an_unknown_state_is_worse_than_a_warning():
-    found = alarm_after(alert("a", 1, 0, "e1"), alert("b", 3, 5, "e2"), alert("c", 1, 6, "e3"))
-    assert (found.state, found.output) == (3, "b")
+    alarm = alarm_after(alert("a", 1, 0, "e1"), alert("b", 3, 5, "e2"), alert("c", 1, 6, "e3"))
+    assert (alarm.state, alarm.output) == (3, "b")
 
 
 def test_a_milder_alert_that_joins_is_recorded_and_published():

@@ -64,7 +64,7 @@ def test_start_accepts_several_time_formats(start):
 
 @pytest.mark.parametrize(
     ("field", "value"),
-    [("end", each) for each in (None, "", True, "-5m", NOW * 1000, "tomorrow", "2027-01-15T09:00")]
+    [("end", value) for value in (None, "", True, "-5m", NOW * 1000, "tomorrow", "2027-01-15T09:00")]
     + [("start", []), ("downtime_id", None), ("downtime_id", {})],
 )
 def test_invalid_downtime_field_is_rejected(field, value):
@@ -110,8 +110,8 @@ def test_a_later_event_replaces_or_ends_the_window_and_a_repeat_changes_nothing(
 
 
 def test_overlapping_downtimes_cover_only_their_entity_until_the_latest_end():
-    made = [apply_downtime(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
-    windows = build_rule_set(KIND, [document_of(each) for each in made], {})
+    made = [apply_downtime(downtime(downtime_id=number, end=NOW + 100 - number), None, NOW) for number in range(5)]
+    windows = build_rule_set(KIND, [document_of(window) for window in made], {})
     assert find_covering_window(windows, {"component": "web1"}, NOW).until == NOW + 100
     assert (
         find_covering_window(windows, {"component": "web2"}, NOW)

@@ -53,7 +53,7 @@ def test_explicit_ack_survives_leaving_the_group():
 def test_operator_can_group_and_ungroup_an_alarm():
     placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
     assert (placed.placed.cause, placed.placed.author) == ("other", "ann")
-    assert [ACTIONS["ungroup"].objection(each) for each in (ALARM, placed, FOLLOWER)] == [
+    assert [ACTIONS["ungroup"].objection(alarm) for alarm in (ALARM, placed, FOLLOWER)] == [
         *("it follows no other alarm", "", "")
     ]
     assert alarm_after(act(Ungroup, 2, "u"), alarm=placed).placed.cause == ""

@@ -72,7 +72,7 @@ _TEXTS_OF_VALUES = ("load=1;5;9", "a=1 'b c'=2ms", "a=x b=2", "a b=1", "", 0, []
 
 def _some(values: dict[str, tuple[Any, ...]]) -> st.SearchStrategy[dict[str, Any]]:
     """Return up to three fields with one of their values each."""
-    fields = [st.tuples(st.just(name), st.sampled_from(each)) for name, each in values.items()]
+    fields = [st.tuples(st.just(name), st.sampled_from(choices)) for name, choices in values.items()]
     return st.lists(st.one_of(fields), max_size=3).map(dict)
 
 
@@ -454,7 +454,7 @@ def test_extra_values_are_kept_as_they_came(extra):
 
 def test_conflicting_field_definitions_across_event_types_are_rejected():
     word, number = Field(text_check("level", 5), {"type": "string"}, ""), Field(state, {"type": "integer"}, "")
-    types = [EventType(Event, "", {"level": each}) for each in (word, number)]
+    types = [EventType(Event, "", {"level": level_field}) for level_field in (word, number)]
     assert fields_of(types[:1]) == {"level": word}
     with pytest.raises(ValueError, match="the field level of"):
         fields_of(types)

@@ -352,33 +352,33 @@ def test_arbitrary_non_event_input_raises_a_validation_error(raw):
 def test_decoding_arbitrary_bytes_raises_only_validation_errors(body):
     for reader in (decode, decode_batch):
         try:
-            found = reader(body)
+            events = reader(body)
         except InvalidEvent as error:
             str(error).encode()
         else:
-            assert isinstance(found, list)
+            assert isinstance(events, list)
 
 
 @given(st.lists(st.sampled_from([b"{", b"}", b"[", b"]", b'"a"', b":", b",", b"1", b"null", b"\\", b'"', b"\xc3"])))
 def test_decoding_malformed_json_raises_only_validation_errors(parts):
     body = b"".join(parts)
     try:
-        found = decode(body)
+        events = decode(body)
     except InvalidEvent as error:
         assert error.field
     else:
-        assert found
-        assert all(type(element) is dict for element in found)
+        assert events
+        assert all(type(element) is dict for element in events)
 
 
 @given(st.recursive(st.none() | st.integers(-3, 3) | st.text(max_size=3), st.lists, max_leaves=6))
 def test_decoding_a_batch_of_non_events_raises_only_validation_errors(value):
     try:
-        found = decode_batch(msgspec.json.encode(value))
+        events = decode_batch(msgspec.json.encode(value))
     except InvalidEvent as error:
         assert error.field
     else:
-        assert found == []
+        assert events == []
 
 
 _MARKS = st.sampled_from([*"a1 ='\";,:.@~%U[]", "\u00a0", "\x85", "\udcff", "\ud800", "\u200b", "é"])

@@ -134,8 +134,8 @@ def test_a_name_can_be_stored_and_shown_on_one_line(text):
     ],
 )
 def test_invalid_label_is_repaired_with_a_warning(value, label):
-    found, [warning] = run_validator(CHECKS["author"], value)
-    assert label is None or found == label
+    cleaned_value, [warning] = run_validator(CHECKS["author"], value)
+    assert label is None or cleaned_value == label
     assert warning.startswith("author: ")
 
 
@@ -183,8 +183,8 @@ def test_lone_surrogate_in_text_is_replaced_with_a_warning():
     ],
 )
 def test_non_string_value_is_converted_to_text_with_a_warning(value, text):
-    found, [warning] = run_validator(fields.text_check("output", 100), value)
-    assert found == text
+    cleaned_value, [warning] = run_validator(fields.text_check("output", 100), value)
+    assert cleaned_value == text
     assert warning.startswith("output: ")
 
 
@@ -203,12 +203,12 @@ def test_text_repair_respects_the_limit_and_is_idempotent(text, limit):
 @given(value=anything)
 def test_field_validators_raise_only_validation_errors_on_arbitrary_input(check, value):
     try:
-        found, warnings = run_validator(check, value)
+        cleaned_value, warnings = run_validator(check, value)
     except InvalidEvent as error:
         assert error.field in {"component", "resource", "state"}
     else:
         assert all(len(warning) <= MAX_WARNING_LENGTH and warning.encode() for warning in warnings)
-        assert found is None or run_validator(check, found) == (found, [])
+        assert cleaned_value is None or run_validator(check, cleaned_value) == (cleaned_value, [])
 
 
 @pytest.mark.parametrize("ahead", [0, 0.5, 59.5, 60])
@@ -323,8 +323,8 @@ def test_extra_field_keys_with_dots_and_dollar_signs_are_kept_unchanged(key):
     ("key", "name"), [("a\0b", "a\ufffdb"), ("a\n", "a\ufffd"), ("\ud800", "\ufffd"), ("é\x85", "é\ufffd")]
 )
 def test_unstorable_key_is_repaired_with_a_warning(key, name):
-    found, warnings = storable({"mine": {key: 1}, key: 2})
-    assert found == {"mine": {name: 1}, name: 2}
+    stored_fields, warnings = storable({"mine": {key: 1}, key: 2})
+    assert stored_fields == {"mine": {name: 1}, name: 2}
     assert [warning.partition(":")[0] for warning in warnings] == ["mine", "extra"]
 
 
@@ -341,24 +341,24 @@ def test_unstorable_key_is_repaired_with_a_warning(key, name):
     ],
 )
 def test_unstorable_value_is_repaired_with_a_warning(value, expected, path):
-    found, warnings = storable({"mine": value, "other": 1})
-    assert found == {"mine": expected, "other": 1}
+    stored_fields, warnings = storable({"mine": value, "other": 1})
+    assert stored_fields == {"mine": expected, "other": 1}
     assert warnings[0].startswith(f"{path}: ")
 
 
 @given(anything)
 def test_extra_fields_are_changed_only_with_a_warning(value):
     given = {"mine": value}
-    found, warnings = storable(given)
-    assert (found is given) == (warnings == [])
-    assert storable(found) == (found, [])
+    stored_fields, warnings = storable(given)
+    assert (stored_fields is given) == (warnings == [])
+    assert storable(stored_fields) == (stored_fields, [])
 
 
 def test_oversized_extra_fields_are_dropped_largest_first():
     fits = {"mine": [1] * 100_000}
     assert storable(fits) == (fits, [])
-    found, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})
-    assert found == {"small": 1, "other": "x"}
+    stored_fields, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})
+    assert stored_fields == {"small": 1, "other": "x"}
     assert warning.startswith("mine: [1, 1,")
     assert "is left out; use at most 1048576 bytes of extra fields" in warning
 

@@ -42,10 +42,12 @@ def items_of(value: object) -> list[PerfData]:
 def written(items: list[PerfData]) -> str:
     """Return ``items`` as a plugin would print them."""
     parts = [
-        (each.metric.replace("'", "''"), each.value, each.unit, each.warn, each.crit, each.min, each.max)
-        for each in items
+        (metric.metric.replace("'", "''"), metric.value, metric.unit, metric.warn, metric.crit, metric.min, metric.max)
+        for metric in items
     ]
-    return " ".join("'{}'={}{};{};{};{};{}".format(*("" if part is None else part for part in each)) for each in parts)
+    return " ".join(
+        "'{}'={}{};{};{};{};{}".format(*("" if part is None else part for part in fields)) for fields in parts
+    )
 
 
 def simple(items: list[PerfData]) -> list[tuple[str, float]]:
@@ -178,7 +180,7 @@ def test_good_values_survive_beside_bad_ones(text, expected, expected_warning):
     items, warnings = read(text)
     assert simple(items) == expected
     assert len(warnings) == len(expected_warning)
-    assert all(each in warning for each, warning in zip(expected_warning, warnings, strict=True))
+    assert all(fragment in warning for fragment, warning in zip(expected_warning, warnings, strict=True))
 
 
 @pytest.mark.parametrize(
@@ -331,7 +333,7 @@ junk = st.sampled_from(["x=y", "a=", "=5", "m=NaN", '"a text"', "k=1.2.3", "s=1\
 @given(st.data(), st.lists(st.integers(0, 9), min_size=1, max_size=6))
 def test_every_quoted_value_among_junk_survives(data, values):
     good = [f"'label {place}'={value}" for place, value in enumerate(values)]
-    around = [" ".join([*data.draw(st.lists(junk, max_size=3)), each]) for each in good]
+    around = [" ".join([*data.draw(st.lists(junk, max_size=3)), metric_text]) for metric_text in good]
     items, _ = read(" ".join([*around, *data.draw(st.lists(junk, max_size=3))]))
     assert simple(items) == [(f"label {place}", value) for place, value in enumerate(values)]
 

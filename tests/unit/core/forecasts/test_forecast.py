@@ -19,9 +19,9 @@ from canopsis.core.forecasts.trend import DAY
     ],
 )
 def test_time_left_determines_the_state_and_message(limit, state, what):
-    found = forecast.build_forecast("h1", limit)
-    assert (found.state, found.what) == (state, what)
-    assert not found.problem().is_fault
+    built_forecast = forecast.build_forecast("h1", limit)
+    assert (built_forecast.state, built_forecast.what) == (state, what)
+    assert not built_forecast.problem().is_fault
 
 
 def test_time_left_decreases_with_the_age_of_the_report():
@@ -30,8 +30,8 @@ def test_time_left_decreases_with_the_age_of_the_report():
 
 def test_forecasts_are_sorted_by_urgency_with_one_entry_for_the_queues():
     reports = [("h1", Limit("memory")), ("h2", Limit("memory")), ("h1", Limit("queue")), ("h2", Limit("queue", "", 5))]
-    found = forecast.soonest_first(forecast.build_forecast(*report) for report in reports)
-    assert [(each.problem().where, each.left) for each in found] == [
+    forecasts = forecast.soonest_first(forecast.build_forecast(*report) for report in reports)
+    assert [(host_forecast.problem().where, host_forecast.left) for host_forecast in forecasts] == [
         ("the broker", 5),
         ("host h1", None),
         ("host h2", None),

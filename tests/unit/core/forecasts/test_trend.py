@@ -10,13 +10,13 @@ from canopsis.core.forecasts.trend import DAY, HOUR
 
 def hourly_forecasts(scenario, hours):
     """Return the forecast of each hour, in days."""
-    past, found = [], []
+    past, days_left = [], []
     for hour in range(hours):
         past = trend.add_measurement(past, 1, scenario(hour))
         left = trend.seconds_left(past)
-        found.append(None if left is None else left / DAY)
+        days_left.append(None if left is None else left / DAY)
     assert len(past) <= trend.HISTORY_HOURS
-    return found
+    return days_left
 
 
 def warning_hours(scenario, days):
@@ -29,8 +29,8 @@ def test_steady_growth_predicts_the_time_left(age):
 
 
 def test_forecast_accounts_for_nightly_peaks():
-    found = hourly_forecasts(lambda hour: 30 * 24 + 200 - hour - (200 if hour % 24 == 3 else 0), 21 * 24)
-    assert all(8.5 <= left <= 11 for left in found[-24:])
+    days_left = hourly_forecasts(lambda hour: 30 * 24 + 200 - hour - (200 if hour % 24 == 3 else 0), 21 * 24)
+    assert all(8.5 <= left <= 11 for left in days_left[-24:])
 
 
 def test_forecast_tolerates_noise():
@@ -62,14 +62,14 @@ def test_weekly_cycle_gives_no_warning_after_eleven_days_of_history():
 
 
 def test_growth_from_a_nightly_job_is_averaged_over_the_day():
-    found = hourly_forecasts(lambda hour: 4000 - 100 * (hour // 24) - 25 * min(hour % 24, 4), 20 * 24)
-    assert all(19 <= left <= 22 for left in found[-24:])
+    days_left = hourly_forecasts(lambda hour: 4000 - 100 * (hour // 24) - 25 * min(hour % 24, 4), 20 * 24)
+    assert all(19 <= left <= 22 for left in days_left[-24:])
 
 
 def test_a_sudden_leak_is_seen_within_hours():
-    found = hourly_forecasts(lambda hour: 1000 - 50 * max(hour - 400, 0), 404)
-    assert found[400] is None
-    assert found[403] * DAY == 17 * HOUR
+    days_left = hourly_forecasts(lambda hour: 1000 - 50 * max(hour - 400, 0), 404)
+    assert days_left[400] is None
+    assert days_left[403] * DAY == 17 * HOUR
 
 
 def test_slow_growth_after_quiet_weeks_is_seen_within_days():
@@ -85,8 +85,8 @@ def test_warning_ends_when_space_is_freed():
 
 
 def test_warning_returns_in_two_days_if_too_little_space_was_freed():
-    found = warning_hours(lambda hour: 600 - hour + (100 if hour >= 480 else 0), 22)
-    assert found[-2:] == [479, 527]
+    hours = warning_hours(lambda hour: 600 - hour + (100 if hour >= 480 else 0), 22)
+    assert hours[-2:] == [479, 527]
 
 
 def test_exhausted_resource_is_reported_after_the_first_day():

@@ -59,11 +59,11 @@ class Scenario:
         self.causes.settle(self.now)
 
     def groups(self) -> dict[str, list[str]]:
-        found: dict[str, list[str]] = {}
-        for name, each in sorted(self.causes.standing.items()):
-            if each.cause is not None:
-                found.setdefault(each.cause.alarm_id, []).append(name)
-        return found
+        followers_by_cause: dict[str, list[str]] = {}
+        for name, alarm in sorted(self.causes.standing.items()):
+            if alarm.cause is not None:
+                followers_by_cause.setdefault(alarm.cause.alarm_id, []).append(name)
+        return followers_by_cause
 
     def followers(self, name: str) -> Followers | None:
         return self.causes.standing.get(name, UNGROUPED).followers
@@ -366,7 +366,7 @@ def test_every_active_alarm_is_listed_or_counted_in_a_group(seed):
         if dice < 0.15 and name in scenario.alarms:
             scenario.resolve(name)
         elif dice < 0.2 and name in scenario.alarms:
-            scenario.place(name, chance.choice(["", *(each for each in names if each != name)]))
+            scenario.place(name, chance.choice(["", *(other_name for other_name in names if other_name != name)]))
         elif dice < 0.3:
             scenario.wait(chance.choice([1, 40, 400]))
         else:

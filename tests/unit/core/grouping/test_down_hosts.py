@@ -16,8 +16,8 @@ def host(name, **fields):
 
 def find_cause(alarm, *down, **ok_hosts):
     hosts = DownHosts(build_rule_set(KIND, [], {}))
-    for each in down:
-        hosts.update(each)
+    for host_alarm in down:
+        hosts.update(host_alarm)
     return hosts.find_cause(alarm, ok_hosts)
 
 

@@ -35,7 +35,7 @@ OF_2015 = {"changes": 10, "within": 3600, "shorter_than": 300, "shown_for": 300}
 
 def window(start, stop, **more):
     times = {"start": start, "stop": stop}
-    return ALL | {name: datetime.fromtimestamp(NOW + each, UTC) for name, each in times.items()} | more
+    return ALL | {name: datetime.fromtimestamp(NOW + offset, UTC) for name, offset in times.items()} | more
 
 
 class Life:
@@ -237,11 +237,11 @@ def test_an_expiring_alert_does_not_clear_a_missing_events_alarm():
 
 
 def test_invalid_delay_silence_and_heartbeat_rules_are_rejected():
-    assert [each.field for each in build_rule_set(delay_rule.KIND, [ALL], {}).refused] == ["problem_delay"]
+    assert [rejection.field for rejection in build_rule_set(delay_rule.KIND, [ALL], {}).refused] == ["problem_delay"]
     refused = build_rule_set(
         silence_rule.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}
     ).refused
-    assert [each.field for each in refused] == ["after", "pattern"]
+    assert [rejection.field for rejection in refused] == ["after", "pattern"]
     with pytest.raises(InputError, match="component"):
         Heartbeat(id="b", every="1d", component="").check()
 

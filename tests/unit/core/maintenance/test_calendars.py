@@ -34,17 +34,21 @@ def stored(name, sent):
 
 
 def imported(content, timezone="", there=None):
-    found = dict(there or {})
+    windows = dict(there or {})
     for name, entry in entries_of(content, timezone).items():
         assert entry.problem == ""
-        if (window := window_of(entry, found.get(name), {"hosts": ["web1"]})) is not None:
-            found[name] = stored(name, window)
-    return found
+        if (window := window_of(entry, windows.get(name), {"hosts": ["web1"]})) is not None:
+            windows[name] = stored(name, window)
+    return windows
 
 
 def periods(windows):
-    found = sorted(each for window in windows.values() for each in islice(schedule_of(window).periods(0), 60))
-    return [f"{datetime.fromtimestamp(start, UTC):%m-%d %H:%M} {(stop - start) / 3600:g}h" for start, stop in found]
+    sorted_periods = sorted(
+        period for window in windows.values() for period in islice(schedule_of(window).periods(0), 60)
+    )
+    return [
+        f"{datetime.fromtimestamp(start, UTC):%m-%d %H:%M} {(stop - start) / 3600:g}h" for start, stop in sorted_periods
+    ]
 
 
 @pytest.mark.parametrize(
@@ -175,8 +179,8 @@ OUTLOOK_MOVED = "RECURRENCE-ID;TZID=Romance~Standard~Time:20260309T000000 DTSTAR
 
 
 def days(windows, zone):
-    found = sorted(period.start for window in windows.values() for period in schedule_of(window).periods(0))
-    return [datetime.fromtimestamp(each, ZoneInfo(zone)).day for each in found]
+    starts = sorted(period.start for window in windows.values() for period in schedule_of(window).periods(0))
+    return [datetime.fromtimestamp(start, ZoneInfo(zone)).day for start in starts]
 
 
 @pytest.mark.parametrize("zone", ["UTC", "America/New_York", "Asia/Tokyo"])

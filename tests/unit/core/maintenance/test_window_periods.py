@@ -28,9 +28,9 @@ def test_periods_of_many_windows_come_in_order():
         window("pause", "2026-03-03T12:00", None, type="pause"),
         window("off", "2026-03-03T12:00", "2026-03-03T13:00", enabled=False),
     ]
-    found = list(between(windows, at("2026-03-02T21:30Z"), at("2026-03-04T21:00Z")))
-    assert [each["id"] for _, each in found] == ["a", "b", "pause", "a", "b"]
-    assert span_of(found[2][0]) == Span(at("2026-03-03T11:00Z"), None)
+    periods = list(between(windows, at("2026-03-02T21:30Z"), at("2026-03-04T21:00Z")))
+    assert [window["id"] for _, window in periods] == ["a", "b", "pause", "a", "b"]
+    assert span_of(periods[2][0]) == Span(at("2026-03-03T11:00Z"), None)
 
 
 def test_a_window_can_end_in_the_second_that_it_began_but_not_before():
@@ -43,7 +43,7 @@ def test_a_window_can_end_in_the_second_that_it_began_but_not_before():
 def test_period_starting_in_a_dst_gap_can_be_ended():
     nightly = window("w" * 64, "2026-03-01T02:30", "2026-03-01T05:00", rrule="FREQ=DAILY", exceptions=["2026-12-25"])
     now = at("2026-03-29T02:00Z")
-    after, past = (document_of(parse(KIND.struct, each)) for each in end_current_period(nightly, now))
+    after, past = (document_of(parse(KIND.struct, document)) for document in end_current_period(nightly, now))
     assert after["exceptions"] == ["2026-12-25", "2026-03-29T02:30:00"]
     assert schedule_of(after).next(now).start == at("2026-03-30T00:30Z")
     assert list(schedule_of(past).periods(0)) == [(at("2026-03-29T01:00Z"), now)]

@@ -42,14 +42,14 @@ def ready(*documents: dict[str, Any]) -> Mappers:
 
 def map_with(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
     """Return the events and error messages that a mapper produces for a payload."""
-    found = [each.found for each in map_payload(ready(document), payload, "one", NOW)]
-    return [str(each) if isinstance(each, InvalidEvent) else each for each in found]
+    outcomes = [output.found for output in map_payload(ready(document), payload, "one", NOW)]
+    return [str(outcome) if isinstance(outcome, InvalidEvent) else outcome for outcome in outcomes]
 
 
 def value(made_of: object, payload: object = PAYLOAD) -> object:
     """Return the mapped value of ``extra.x``, "nothing" if it is unset, or the error message."""
-    (found,) = map_with(mapper({"extra.x": made_of}), payload)
-    return found if isinstance(found, str) else found.get("extra", {}).get("x", "nothing")
+    (outcome,) = map_with(mapper({"extra.x": made_of}), payload)
+    return outcome if isinstance(outcome, str) else outcome.get("extra", {}).get("x", "nothing")
 
 
 @pytest.mark.parametrize(
@@ -123,8 +123,8 @@ def test_value_map_matches_booleans_and_numbers_by_their_text(given, name):
     ],
 )
 def test_an_item_that_cannot_be_mapped_is_refused_with_the_field_and_the_reason(fields, why):
-    (found,) = map_with(mapper(fields), PAYLOAD | {"yes": True})
-    assert found.startswith(why)
+    (error_message,) = map_with(mapper(fields), PAYLOAD | {"yes": True})
+    assert error_message.startswith(why)
 
 
 def test_nested_target_fields_do_not_mutate_the_payload():
@@ -165,7 +165,7 @@ def test_first_matching_mapper_for_the_source_is_used():
     )
 
     def taken(payload: object, source: str) -> list[str]:
-        return [each.mapper for each in map_payload(mappers, payload, source, NOW)]
+        return [output.mapper for output in map_payload(mappers, payload, source, NOW)]
 
     assert (taken(PAYLOAD, "one"), taken({"host": "h"}, "one"), taken(PAYLOAD, "two")) == (["a"], ["z"], ["b"])
     assert taken([{"host": "h"}, {"x": 1}, PAYLOAD], "one") == ["z", "", "a"]
@@ -173,15 +173,15 @@ def test_first_matching_mapper_for_the_source_is_used():
 
 
 def test_unmatched_payload_error_lists_the_available_mappers():
-    (found,) = (
-        str(each.found) for each in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
+    (error_message,) = (
+        str(output.found) for output in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
     )
-    assert found == "[0]: no mapper matches 5. Use a payload that a mapper for 'one' matches: m."
-    (found,) = (str(each.found) for each in map_payload(RuleSet(), {"a": 1}, "one", NOW))
-    assert found.endswith("payload: there is no mapper for 'one'. PUT one to /api/v1/mappers/ID.")
+    assert error_message == "[0]: no mapper matches 5. Use a payload that a mapper for 'one' matches: m."
+    (error_message,) = (str(output.found) for output in map_payload(RuleSet(), {"a": 1}, "one", NOW))
+    assert error_message.endswith("payload: there is no mapper for 'one'. PUT one to /api/v1/mappers/ID.")
     many = ready(*(mapper(id=f"m{number:02}") for number in range(MAX_LISTED_MAPPERS + 2)))
-    (found,) = (str(each.found) for each in map_payload(many, {}, "one", NOW))
-    assert found.endswith("m19 and 2 more.")
+    (error_message,) = (str(output.found) for output in map_payload(many, {}, "one", NOW))
+    assert error_message.endswith("m19 and 2 more.")
 
 
 REFUSED = [
@@ -219,8 +219,8 @@ def prove(*tests: dict[str, Any], **facts: Any):
 
 
 def test_mapper_with_correct_embedded_tests_is_accepted():
-    found = {"component": "web1", "state": 2, "source_type": "resource", "event_type": "check", "nope": None}
-    prove(embedded_test(events=[found]), embedded_test(payload={"x": 1}, refused="payload"))
+    expected_event = {"component": "web1", "state": 2, "source_type": "resource", "event_type": "check", "nope": None}
+    prove(embedded_test(events=[expected_event]), embedded_test(payload={"x": 1}, refused="payload"))
     prove(embedded_test(payload=[PAYLOAD, {"host": "h"}, 7], events=[{}, {"component": "h"}], refused="[2]"))
     prove(embedded_test(payload={"host": ""}, refused="component"), embedded_test(payload=[]))
 
@@ -307,8 +307,8 @@ MADE_OF = JSON | st.fixed_dictionaries(
 def test_arbitrary_mapper_and_payload_never_raise(payload, made_of):
     fields = {"component": made_of, "extra.x.y": made_of, "output": "{{ a }}"}
     document = mapper(fields, pattern={"none": None}, each="$.b", decode=["$.a", "$.b[0]"])
-    for each in ({}, {"each": ""}):
-        for result in explain(build_rule_set(KIND, [document | each], {}), payload, "one", NOW):
+    for overrides in ({}, {"each": ""}):
+        for result in explain(build_rule_set(KIND, [document | overrides], {}), payload, "one", NOW):
             assert result["outcome"] in {"accepted", "refused"}
 
 

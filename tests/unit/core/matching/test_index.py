@@ -136,7 +136,7 @@ def test_regex_set_agrees_with_individual_regexes(text):
         "^.$",
     ]
     regexes = [regex.compile(source, "x") for source in sources]
-    expected = [position for position, each in enumerate(regexes) if each.found_in(text)]
+    expected = [position for position, expression in enumerate(regexes) if expression.found_in(text)]
     assert sorted(regex.RegexSet(regexes).matching(text)) == expected
 
 
@@ -145,7 +145,7 @@ def test_regexes_are_matched_individually_if_the_set_does_not_compile(monkeypatc
         raise regex.re2.error
 
     monkeypatch.setattr(regex.re2.Set, "Compile", too_large)
-    assert Index([{"a": {"$regex": each}} for each in "xyz"]).places(event(a="zx")) == [0, 2]
+    assert Index([{"a": {"$regex": letter}} for letter in "xyz"]).places(event(a="zx")) == [0, 2]
 
 
 def test_regexes_match_only_string_values():

@@ -56,7 +56,7 @@ def test_leading_minus_is_literal_when_negation_is_unsupported():
     ],
 )
 def test_info_search_matches_string_number_boolean_and_list_values(asked, found):
-    [wanted] = search.of_infos(("a", each) for each in asked)
+    [wanted] = search.of_infos(("a", value) for value in asked)
     values = [3, "3", "03", 1, True, "yes", ["3", "x"], None]
     assert [value for value in values if pattern.compile(wanted)({"infos": {"a": value}})] == found
 
@@ -94,8 +94,8 @@ def test_a_rule_with_an_unusable_wildcard_is_refused(operator, operand):
 
 
 def test_terms_that_may_be_tags_are_split_off_unless_they_are_negated():
-    found = search.split_tag_terms("team:a disk team:b -owner:ann host:db infos.os:bsd")
-    assert found == ("disk -owner:ann host:db", {"team": ["team:a", "team:b"], "infos.os": ["infos.os:bsd"]})
+    text_and_tags = search.split_tag_terms("team:a disk team:b -owner:ann host:db infos.os:bsd")
+    assert text_and_tags == ("disk -owner:ann host:db", {"team": ["team:a", "team:b"], "infos.os": ["infos.os:bsd"]})
 
 
 @pytest.mark.parametrize(("literal", "expected"), [(True, ["db*"]), (False, ["db*", "db1"])])

@@ -45,7 +45,7 @@ def check(*, members=("ann",), now=NOW, inactive=(), broken=(), has_mail_server=
     ],
 )
 def test_a_person_is_reported_only_if_a_page_or_reminder_may_not_reach_them(site, reasons):
-    assert [each.reason for each in check(**site)] == reasons
+    assert [problem.reason for problem in check(**site)] == reasons
 
 
 def test_the_first_and_second_on_call_of_two_weeks_are_each_reported_once():

@@ -63,8 +63,8 @@ def test_a_handover_cannot_be_announced_to_the_team_of_an_alarm():
 def test_each_reminder_is_sent_once_in_the_time_zone_of_the_contact():
     sent = notices_to_bob(dict.fromkeys([-73, -72, -71, -2, -1, 0, 1], rota()))
     subject = "Reminder: Bob is on call for ops from Mon 30 Mar 08:00 BST"
-    assert [(hour, each.subject) for hour, each in sent] == [(-72, subject), (-1, subject)]
-    assert len({each.key for _, each in sent}) == 2
+    assert [(hour, notice.subject) for hour, notice in sent] == [(-72, subject), (-1, subject)]
+    assert len({notice.key for _, notice in sent}) == 2
 
 
 @pytest.mark.parametrize(("back_at", "reminders"), [(-0.5, 1), (0.5, 0)])

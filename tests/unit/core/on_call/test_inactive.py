@@ -26,5 +26,5 @@ def test_dependents_of_a_contact_include_indirect_references():
         kind: {name: parse(kinds()[kind].struct, {"id": name} | fields) for name, fields in items.items()}
         for kind, items in SITE.items()
     }
-    found = [dependent.id for dependent in find_dependents("ann", by_kind, NOW)]
-    assert found == ["ops", "desk", "network", "second-step", "default", "by-team"]
+    dependent_ids = [dependent.id for dependent in find_dependents("ann", by_kind, NOW)]
+    assert dependent_ids == ["ops", "desk", "network", "second-step", "default", "by-team"]

@@ -36,5 +36,5 @@ def test_overrides_change_hands_only_from_now_on():
     days = [("ann", 1, 2), ("ann", 9, 11), ("ann", 20, 21), ("cy", 22, 23)]
     overrides = [stand_in(who, f"2026-04-{start:02}T12:00Z", f"2026-04-{stop:02}T12:00Z") for who, start, stop in days]
     rota = parse(Rota, replace_ann_with_bob("rota", OPS | {"overrides": overrides}))
-    found = [(override.contact, override.start.day, override.stop.day) for override in rota.overrides]
-    assert found == [("ann", 1, 2), ("ann", 9, 10), ("bob", 10, 11), ("bob", 20, 21), ("cy", 22, 23)]
+    override_days = [(override.contact, override.start.day, override.stop.day) for override in rota.overrides]
+    assert override_days == [("ann", 1, 2), ("ann", 9, 10), ("bob", 10, 11), ("bob", 20, 21), ("cy", 22, 23)]

@@ -149,8 +149,8 @@ def test_import_with_too_many_shifts_is_rejected():
 
 
 def events(content):
-    found = Calendar.from_ical(content).events
-    return [(str(each["SUMMARY"]), f"{each.start:%m-%d %H}", f"{each.end:%m-%d %H}") for each in found]
+    calendar_events = Calendar.from_ical(content).events
+    return [(str(event["SUMMARY"]), f"{event.start:%m-%d %H}", f"{event.end:%m-%d %H}") for event in calendar_events]
 
 
 def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
@@ -161,7 +161,7 @@ def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
     overrides, results = import_shifts(content)
     assert [result.outcome for result in results] == ["skipped", "matched", "matched", "matched"]
     firsts = [
-        [(each.start, each.stop, each.contacts[0]) for each in between(one, NOW, NOW + 100 * DAY) if each.contacts]
+        [(shift.start, shift.stop, shift.contacts[0]) for shift in between(one, NOW, NOW + 100 * DAY) if shift.contacts]
         for one in (rota, Rota(id="copy", overrides=overrides))
     ]
     assert firsts[0] == firsts[1]

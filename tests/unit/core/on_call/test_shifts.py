@@ -34,7 +34,7 @@ def stand_in(contact, start="2026-03-24T18:00", stop="2026-03-25T09:00", **more)
 def lengths(found, since, until):
     """Return who is on call, or why nobody is, and for how many hours."""
     listed = between(found, at(since), at(until))
-    return [("".join(each.contacts) or each.reason, (each.stop - each.start) / HOUR) for each in listed]
+    return [("".join(shift.contacts) or shift.reason, (shift.stop - shift.start) / HOUR) for shift in listed]
 
 
 def test_members_rotate_and_the_next_member_is_second_on_call():
@@ -59,7 +59,7 @@ def test_handover_in_a_dst_gap_happens_at_the_clock_change():
 def test_handover_in_a_repeated_dst_hour_happens_once():
     daily = rota(start="2026-10-24T02:30", every="1d")
     times = ("02:29+02:00", "02:30+02:00", "02:00+01:00", "02:30+01:00")
-    assert [on_call(daily, at(f"2026-10-25T{each}"))[0] for each in times] == ["a", "b", "b", "b"]
+    assert [on_call(daily, at(f"2026-10-25T{clock_time}"))[0] for clock_time in times] == ["a", "b", "b", "b"]
 
 
 def test_on_call_lookup_does_not_iterate_over_past_turns(monkeypatch):
@@ -100,9 +100,9 @@ def test_rota_hours_respect_dst_changes(hours, since, until, found):
     ],
 )
 def test_overridden_member_moves_to_the_last_position(standing_in, line):
-    found = rota(overrides=[stand_in(contact, place=place) for contact, place in standing_in])
-    assert "".join(on_call(found, at("2026-03-24T18:00+01:00"))) == line
-    assert "".join(on_call(found, at("2026-03-25T09:00+01:00"))) == "abc"
+    team_rota = rota(overrides=[stand_in(contact, place=place) for contact, place in standing_in])
+    assert "".join(on_call(team_rota, at("2026-03-24T18:00+01:00"))) == line
+    assert "".join(on_call(team_rota, at("2026-03-25T09:00+01:00"))) == "abc"
 
 
 SPANS = st.tuples(st.sampled_from("abx"), st.integers(0, 60), st.integers(1, 30), st.integers(1, 3))
@@ -116,18 +116,20 @@ def test_listed_shifts_agree_with_the_on_call_lookup(day, every, spans):
         return datetime.fromtimestamp(since + hours * HOUR).astimezone().isoformat()
 
     standing_in = [stand_in(who, text(start), text(start + long), place=place) for who, start, long, place in spans]
-    found = rota(every=every, hours=["01:00-23:00"], overrides=standing_in)
-    listed = list(between(found, since + HOUR, since + 2 * DAY))
+    team_rota = rota(every=every, hours=["01:00-23:00"], overrides=standing_in)
+    listed = list(between(team_rota, since + HOUR, since + 2 * DAY))
     assert (listed[0].start, listed[-1].stop) == (since + HOUR, since + 2 * DAY)
     assert all(one.start < one.stop == other.start for one, other in pairwise(listed))
-    assert all(on_call(found, each.start) == each.contacts == on_call(found, each.stop - 1) for each in listed)
+    assert all(
+        on_call(team_rota, shift.start) == shift.contacts == on_call(team_rota, shift.stop - 1) for shift in listed
+    )
 
 
 WEEKDAYS = {"start": "2026-03-23T09:00", "every": "1d", "hours": ["Mon-Fri 09:00-18:00"]}
 
 
 def firsts(found, since="2026-03-23T00:00Z", until="2026-04-04T00:00Z"):
-    return "".join(each.contacts[0] for each in between(found, at(since), at(until)) if each.contacts)
+    return "".join(shift.contacts[0] for shift in between(found, at(since), at(until)) if shift.contacts)
 
 
 def test_a_rota_can_skip_days_outside_its_hours_when_rotating_members():
@@ -148,16 +150,18 @@ def test_an_upgraded_rota_keeps_its_order_unless_a_member_would_never_be_on_call
 def test_members_rotate_in_order_for_any_rota_hours(every, hours, start_hour):
     start = at("2026-03-23T00:00Z") + start_hour * HOUR
     typed = {"every": every, "hours": hours, "start": datetime.fromtimestamp(start, UTC), "timezone": "UTC"}
-    found = rota(**typed, members=[f"m{number}" for number in range(11)], turns="covered")
-    shifts = [each for each in between(found, start, start + 22 * DAY) if each.contacts]
+    team_rota = rota(**typed, members=[f"m{number}" for number in range(11)], turns="covered")
+    shifts = [shift for shift in between(team_rota, start, start + 22 * DAY) if shift.contacts]
     order = [name for name, _ in groupby(shift.contacts[0] for shift in shifts)]
     assert order == [f"m{number % 11}" for number in range(len(order))]
-    assert all(on_call(found, shift.start) == shift.contacts == on_call(found, shift.stop - 1) for shift in shifts)
+    assert all(
+        on_call(team_rota, shift.start) == shift.contacts == on_call(team_rota, shift.stop - 1) for shift in shifts
+    )
 
 
 def test_a_monthly_turn_changes_on_the_same_day_or_on_the_last():
-    found = rota(start="2026-01-31T09:00", every="1mo")
-    shifts = between(found, at("2026-02-01T00:00Z"), at("2026-05-01T00:00Z"))
+    monthly_rota = rota(start="2026-01-31T09:00", every="1mo")
+    shifts = between(monthly_rota, at("2026-02-01T00:00Z"), at("2026-05-01T00:00Z"))
     assert [f"{shift.contacts[0]} {datetime.fromtimestamp(shift.start, UTC):%m-%d %H}" for shift in shifts] == [
         *("a 02-01 00", "b 02-28 08", "c 03-31 07", "a 04-30 07")
     ]
@@ -173,8 +177,8 @@ def test_the_current_shift_ends_only_when_the_first_person_on_call_changes():
 
 
 def test_a_rota_without_members_has_nobody_on_call_outside_its_overrides():
-    found = parse(Rota, {"id": "x", "timezone": "Europe/Paris", "overrides": [stand_in("x")]})
-    before, during = (duty_of(found, at(f"2026-03-24T{hour}:00Z"), {}) for hour in (12, 20))
+    team_rota = parse(Rota, {"id": "x", "timezone": "Europe/Paris", "overrides": [stand_in("x")]})
+    before, during = (duty_of(team_rota, at(f"2026-03-24T{hour}:00Z"), {}) for hour in (12, 20))
     assert (before.first, before.next.id, before.gap.stop) == (None, "x", at("2026-03-24T18:00+01:00"))
     assert (during.second, during.next, during.gap.start) == (None, None, at("2026-03-25T09:00+01:00"))
 
@@ -208,9 +212,9 @@ def test_a_rota_is_exported_as_it_was_typed():
 
 
 def test_a_past_override_no_longer_counts_as_a_reference_to_its_contact():
-    found = rota(members=["a"], overrides=[stand_in("x")])
-    assert found.contacts() == {"a": "members[0]", "x": "overrides[0].contact"}
-    assert list(found.contacts(at("2026-04-01T00:00Z"))) == ["a"]
+    team_rota = rota(members=["a"], overrides=[stand_in("x")])
+    assert team_rota.contacts() == {"a": "members[0]", "x": "overrides[0].contact"}
+    assert list(team_rota.contacts(at("2026-04-01T00:00Z"))) == ["a"]
 
 
 def make_override(contact, start, stop, by="me", **more):
@@ -251,9 +255,9 @@ def test_import_replaces_imported_overrides_and_yields_to_manual_ones():
         make_override("person", 5, 6),
     ]
     new = [same, make_override("new", 5, 6, imported=True)]
-    found = overrides.replace_imported(there, new, 3 * DAY)
-    assert [each.contact for each in found] == ["declared", "second", "same", "new", "person"]
-    assert overrides.replace_imported(found, new, 3 * DAY) == found
+    merged_overrides = overrides.replace_imported(there, new, 3 * DAY)
+    assert [override.contact for override in merged_overrides] == ["declared", "second", "same", "new", "person"]
+    assert overrides.replace_imported(merged_overrides, new, 3 * DAY) == merged_overrides
     assert overrides.replace_imported(there, [], 3 * DAY) == there
 
 

@@ -22,9 +22,9 @@ def at(clock):
 
 
 def summed(*pages, since="00:00", contacts=(ANN,)):
-    found = [Page(at(clock), destination, "", [{"entity_id": "component:db"}]) for clock, destination in pages]
+    sent_pages = [Page(at(clock), destination, "", [{"entity_id": "component:db"}]) for clock, destination in pages]
     by_id = {contact.id: contact for contact in contacts}
-    return sum_pages(found, at(since), contacts=by_id, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)[EVERYTHING]
+    return sum_pages(sent_pages, at(since), contacts=by_id, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)[EVERYTHING]
 
 
 def test_sms_and_push_within_a_minute_are_one_interruption_and_mail_is_none():
@@ -64,12 +64,14 @@ def test_time_on_call_follows_overrides_and_counts_two_rotas_once():
     rota = {"id": "ops", "members": ["ann"], "start": "2026-06-01T00:00:00Z"}
     override = {"contact": "bob", "start": "2026-06-10T02:00:00+09:00", "stop": "2026-06-10T05:00:00+09:00"}
     mornings = rota | {"hours": ["Mon-Fri 04:00-07:00"], "timezone": "Asia/Tokyo"}
-    rotas = [parse(Rota, each) for each in (rota | {"overrides": [override]}, mornings)]
+    rotas = [parse(Rota, document) for document in (rota | {"overrides": [override]}, mornings)]
     people = sum_on_call(rotas, Period(at("00:00"), at("10:00"))).people
     assert {name: own.counts["on_call"] / 3600 for name, own in people.items()} == {"ann": 8, "bob": 3}
 
 
 def test_events_count_for_each_site_and_business_service_of_their_entity():
     entities = {"a": {"infos": {"site": ["paris", "lyon"]}, "business_services": ["shop"]}}
-    found = {key: sums.counts["events"] for key, sums in sum_events({"a": 2, "gone": 3}, entities, "site").items()}
-    assert found == {EVERYTHING: 5, "site:paris": 2, "site:lyon": 2, "business_service:shop": 2}
+    event_counts = {
+        key: sums.counts["events"] for key, sums in sum_events({"a": 2, "gone": 3}, entities, "site").items()
+    }
+    assert event_counts == {EVERYTHING: 5, "site:paris": 2, "site:lyon": 2, "business_service:shop": 2}

@@ -124,8 +124,8 @@ def test_an_sla_is_reported_as_on_track_rather_than_met_until_its_period_ends():
 def test_the_sla_table_marks_a_target_at_risk_a_deletion_and_a_period_without_service_hours():
     at_risk, deleted, early = june_figures(700, now=JUNE + 3 * DAY), june_figures(0), june_figures(0, now=JUNE + HOUR)
     deleted.deleted = JULY
-    found = rows("SLA", sla=[SlaResult(each, None) for each in (at_risk, deleted, early)])
-    assert (found[0][4], found[1][0], found[2][1]) == ("At risk", "shop (deleted)", "Outside service hours")
+    sla_rows = rows("SLA", sla=[SlaResult(figures, None) for figures in (at_risk, deleted, early)])
+    assert (sla_rows[0][4], sla_rows[1][0], sla_rows[2][1]) == ("At risk", "shop (deleted)", "Outside service hours")
 
 
 def test_whoever_was_woken_most_often_comes_first():
@@ -142,7 +142,7 @@ def test_a_schedule_mails_the_last_period_that_has_ended_in_its_zone(every, name
 
 def test_changing_report_settings_invalidates_stored_summaries():
     by_city = ReportSettings(id="default", site_info="city")
-    assert len({each.fingerprint for each in (DEFAULT_SETTINGS, PARIS, by_city)}) == 3
+    assert len({settings.fingerprint for settings in (DEFAULT_SETTINGS, PARIS, by_city)}) == 3
 
 
 def test_a_report_has_no_trends_before_anything_is_counted():

@@ -47,7 +47,7 @@ def test_response_times_end_at_the_first_acknowledgement_and_the_last_return_to_
 
 def test_an_alarm_group_counts_as_one_incident_for_each_team_involved():
     sums = summed(alarm(team="net"), followers=[{"team": "web"}, {"team": "web"}])
-    incidents = {Subject.of_key(key): each.counts["incidents"] for key, each in sums.items()}
+    incidents = {Subject.of_key(key): subject_sums.counts["incidents"] for key, subject_sums in sums.items()}
     assert incidents == {Subject(): 1, Subject("team", "net"): 1, Subject("team", "web"): 1}
 
 

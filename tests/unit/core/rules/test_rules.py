@@ -131,8 +131,8 @@ def test_rule_self_check_runs_on_save_but_not_on_load():
 
     kind = RuleKind("strict", FilterRule, KIND.ready, prove=prove)
     good, bad = (parse(FilterRule, rule(description=text)) for text in ("proven", "no"))
-    for each in (kind, KIND, kinds()["table"]):
-        each.demand_good(good)
+    for rule_kind in (kind, KIND, kinds()["table"]):
+        rule_kind.demand_good(good)
     kind.demand_good(bad, proven=False)
     KIND.demand_good(bad)
     with pytest.raises(InvalidRule, match=r"rule r: description: 'no' is not valid\. Use proven"):

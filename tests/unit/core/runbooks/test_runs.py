@@ -207,8 +207,8 @@ def test_a_later_job_runs_although_the_alarm_has_cleared():
 )
 def test_earlier_runs_limit_an_automatic_run(count, fields, reason):
     other = structs.replace(launch(planned(), "failed"), **{"id": "other", "alarm_id": "b"} | fields)
-    found = refusal(planned(), related=[other] * count)
-    assert reason in found if reason else not found
+    actual_reason = refusal(planned(), related=[other] * count)
+    assert reason in actual_reason if reason else not actual_reason
 
 
 def test_a_dry_run_cannot_be_launched_and_leaves_pages_and_the_history_alone():

@@ -37,11 +37,13 @@ def at(text, zone=PARIS):
 
 
 def shown(period):
-    return " to ".join(datetime.fromtimestamp(each, ZoneInfo(PARIS)).strftime("%H:%M%z")[:8] for each in period)
+    return " to ".join(
+        datetime.fromtimestamp(timestamp, ZoneInfo(PARIS)).strftime("%H:%M%z")[:8] for timestamp in period
+    )
 
 
 def days(found, count=4):
-    return [datetime.fromtimestamp(each.start, ZoneInfo(PARIS)).day for each in islice(found.periods(0), count)]
+    return [datetime.fromtimestamp(period.start, ZoneInfo(PARIS)).day for period in islice(found.periods(0), count)]
 
 
 @pytest.mark.parametrize(
@@ -55,23 +57,23 @@ def days(found, count=4):
     ],
 )
 def test_weekly_period_handles_both_dst_changes(start, stop, spring, autumn):
-    found = schedule(f"2025-01-05T{start}", f"2025-01-05T{stop}", "FREQ=WEEKLY")
-    assert [shown(found.next(at(day))) for day in CHANGES[PARIS]] == [spring, autumn]
+    weekly_schedule = schedule(f"2025-01-05T{start}", f"2025-01-05T{stop}", "FREQ=WEEKLY")
+    assert [shown(weekly_schedule.next(at(day))) for day in CHANGES[PARIS]] == [spring, autumn]
 
 
 @given(st.sampled_from(sorted(CHANGES)), st.integers(0, 1), st.integers(0, 95), st.integers(1, 60))
 def test_daily_period_follows_the_local_wall_clock(zone, change, begin, length):
     first, quarter = datetime(2020, 1, 15), timedelta(minutes=15)
     times = first + begin * quarter, first + (begin + length) * quarter
-    found = schedule(*(each.isoformat() for each in times), "FREQ=DAILY", zone)
+    daily_schedule = schedule(*(moment.isoformat() for moment in times), "FREQ=DAILY", zone)
     since = at(CHANGES[zone][change], zone) - 86_400
     for now in (since + 900 * step for step in range(3 * 96)):
         wall = datetime.fromtimestamp(now, ZoneInfo(zone))
         quarters = (wall.hour * 4 + wall.minute // 15 - begin) % 96
         if quarters < length:
-            assert found.at(now)
+            assert daily_schedule.at(now)
         elif length + 4 <= quarters < 92:
-            assert not found.at(now)
+            assert not daily_schedule.at(now)
 
 
 @pytest.mark.parametrize(
@@ -87,9 +89,9 @@ def test_daily_period_follows_the_local_wall_clock(zone, change, begin, length):
 def test_periods_computed_from_a_later_date_match_a_full_rrule_expansion(rule, first):
     start = first.replace(tzinfo=UTC)
     since = datetime(2027, 5, 5, 0, 30, tzinfo=UTC)
-    expected = [each.timestamp() for each in rrulestr(rule, dtstart=start).xafter(since, 5)]
-    found = Schedule(start, start + timedelta(minutes=10), rule).periods(since.timestamp())
-    assert [each.start for each in islice(found, 5)] == expected
+    expected = [occurrence.timestamp() for occurrence in rrulestr(rule, dtstart=start).xafter(since, 5)]
+    periods = Schedule(start, start + timedelta(minutes=10), rule).periods(since.timestamp())
+    assert [period.start for period in islice(periods, 5)] == expected
 
 
 @pytest.mark.parametrize(
@@ -101,42 +103,44 @@ def test_periods_computed_from_a_later_date_match_a_full_rrule_expansion(rule, f
 )
 def test_rare_recurrence_is_found_within_the_work_budget(rule, exceptions, next_year):
     with budget.limited(100_000):
-        found = schedule("2026-12-20T22:00", "2026-12-20T23:00", rule, "UTC", exceptions=exceptions)
-        assert datetime.fromtimestamp(found.next(at("2027-01-01")).start, UTC).year == next_year
-        assert found.end() > at("2900-01-01")
+        recurring_schedule = schedule("2026-12-20T22:00", "2026-12-20T23:00", rule, "UTC", exceptions=exceptions)
+        assert datetime.fromtimestamp(recurring_schedule.next(at("2027-01-01")).start, UTC).year == next_year
+        assert recurring_schedule.end() > at("2900-01-01")
 
 
 def test_a_rule_that_an_earlier_release_accepted_loads_though_its_first_match_is_far_away():
-    found = schedule("2026-06-07T03:30", "2026-06-07T04:30", "FREQ=DAILY;INTERVAL=121;BYMONTHDAY=13;BYMONTH=1")
-    assert found.next(0).start > at("2087-01-01")
+    sparse_schedule = schedule(
+        "2026-06-07T03:30", "2026-06-07T04:30", "FREQ=DAILY;INTERVAL=121;BYMONTHDAY=13;BYMONTH=1"
+    )
+    assert sparse_schedule.next(0).start > at("2087-01-01")
 
 
 def test_recurrences_in_the_very_distant_future_are_not_expanded():
-    found = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=YEARLY;INTERVAL=999;BYSETPOS=1")
-    assert len(list(found.periods(0))) == 1
+    sparse_schedule = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=YEARLY;INTERVAL=999;BYSETPOS=1")
+    assert len(list(sparse_schedule.periods(0))) == 1
 
 
 def test_recurrence_expansion_is_limited_only_inside_a_budget_context():
-    found = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=HOURLY")
+    hourly_schedule = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=HOURLY")
     with pytest.raises(InputError, match="too many dates"), budget.limited(1000):
-        list(found.periods(0))
+        list(hourly_schedule.periods(0))
     with budget.limited(1000), budget.unlimited():
-        assert len(list(islice(found.periods(0), 1000))) == 1000
+        assert len(list(islice(hourly_schedule.periods(0), 1000))) == 1000
 
 
 def test_schedule_exceptions_can_skip_a_day_a_date_range_or_one_occurrence():
     skipped = ["2026-12-21", "2026-12-23/2026-12-25", "2026-12-27T22:00", "2026-12-28T21:00:00Z", "2026-12-29T09:00"]
-    found = schedule("2026-12-20T22:00", "2026-12-21T02:00", "FREQ=DAILY", exceptions=skipped)
-    assert days(found) == [20, 22, 26, 29]
+    daily_schedule = schedule("2026-12-20T22:00", "2026-12-21T02:00", "FREQ=DAILY", exceptions=skipped)
+    assert days(daily_schedule) == [20, 22, 26, 29]
 
 
 @pytest.mark.parametrize("end", ["COUNT=3", "UNTIL=20261222", "UNTIL=20261222T210000Z", "UNTIL=20261222T220000"])
 def test_finite_recurrence_has_no_periods_after_its_end(end):
-    found = schedule("2026-12-20T22:00", "2026-12-20T23:00", f"rrule:freq=daily;{end}")
-    assert days(found) == [20, 21, 22]
-    assert at("2026-12-22T23:00") <= found.end() <= at("2026-12-23T01:00")
-    assert found.next(found.end()) is found.next(at("2028-01-01")) is None
-    assert list(found.periods(at("2028-01-01"))) == []
+    daily_schedule = schedule("2026-12-20T22:00", "2026-12-20T23:00", f"rrule:freq=daily;{end}")
+    assert days(daily_schedule) == [20, 21, 22]
+    assert at("2026-12-22T23:00") <= daily_schedule.end() <= at("2026-12-23T01:00")
+    assert daily_schedule.next(daily_schedule.end()) is daily_schedule.next(at("2028-01-01")) is None
+    assert list(daily_schedule.periods(at("2028-01-01"))) == []
 
 
 def test_schedule_supports_single_and_open_ended_periods():

@@ -35,10 +35,10 @@ def test_a_change_of_planned_work_is_announced_once(announced, planned, kinds):
 
 def test_the_same_work_on_several_hosts_is_shown_once_and_the_list_has_a_limit():
     page = StatusPage(id="p", title="P", services=[PublicService(business_service="shop", name="Shop")])
-    start, stop = (datetime.fromtimestamp(each, UTC) for each in (0, 60))
+    start, stop = (datetime.fromtimestamp(timestamp, UTC) for timestamp in (0, 60))
     hourly = {"start": start, "stop": stop, "rrule": "FREQ=HOURLY", "business_services": ["shop"], "saved": 0}
-    found = upcoming_work(page, [hourly | {"id": "a"}, hourly | {"id": "b"}], now=0)
-    assert [each.period.start / 3600 for each in found] == list(range(20))
+    planned_work = upcoming_work(page, [hourly | {"id": "a"}, hourly | {"id": "b"}], now=0)
+    assert [occurrence.period.start / 3600 for occurrence in planned_work] == list(range(20))
 
 
 @pytest.mark.parametrize(("first", "recipients"), [(["web"], ["shop", "web"]), ([], [])])
@@ -54,7 +54,7 @@ def test_whoever_received_the_first_update_also_receives_the_last(first, recipie
 
 
 def test_services_with_the_same_name_are_told_apart_by_their_group():
-    services = [PublicService(business_service=each, name="API", group=each.upper()) for each in ("eu", "us")]
+    services = [PublicService(business_service=region, name="API", group=region.upper()) for region in ("eu", "us")]
     assert StatusPage(id="p", title="P", services=services).names_of(["us"]) == "API (US)"
 
 
@@ -73,7 +73,7 @@ def test_work_that_moves_to_another_service_is_queued_once_for_the_subscribers_o
 
 def test_work_that_is_postponed_by_a_month_leaves_the_page_but_is_not_announced_as_cancelled():
     page = StatusPage(id="p", title="P", services=[PublicService(business_service="shop", name="Shop")])
-    start, stop = (datetime.fromtimestamp(each, UTC) for each in work(32).period)
+    start, stop = (datetime.fromtimestamp(timestamp, UTC) for timestamp in work(32).period)
     windows = [{"id": "w", "start": start, "stop": stop, "business_services": ["shop", "internal"], "saved": 0}]
     assert upcoming_work(page, windows, now=0) == []
     [change], _ = compare_work([work(2)], next_work(page, windows, now=0), now=0)

@@ -36,8 +36,8 @@ def test_an_incident_is_shown_until_90_days_after_it_is_resolved():
 
 
 def test_a_resolved_incident_keeps_its_start_its_services_and_its_worst_state():
-    [found] = incidents(update(1, shop="outage"), update(2, wiki="degraded"), update(3, "resolved"))
-    assert (found.started, found.service_ids, found.impact) == (DAY, {"shop", "wiki"}, "outage")
+    [incident] = incidents(update(1, shop="outage"), update(2, wiki="degraded"), update(3, "resolved"))
+    assert (incident.started, incident.service_ids, incident.impact) == (DAY, {"shop", "wiki"}, "outage")
 
 
 @pytest.mark.parametrize(("measured", "shown"), [("operational", "degraded"), ("outage", "outage")])
@@ -47,7 +47,7 @@ def test_a_service_shows_the_worse_of_its_measured_and_published_states(measured
 
 def test_a_resolved_incident_colours_its_days_but_leaves_the_percentage_as_measured():
     row = shop_row(update(1.2, shop="outage"), update(1.5, shop="degraded"), update(2.5, "resolved", shop="degraded"))
-    assert [each.condition for each in row.days] == ["operational", "outage", "degraded", "operational"]
+    assert [day.condition for day in row.days] == ["operational", "outage", "degraded", "operational"]
     assert row.days[1].incidents == ("Orders fail",)
     assert (row.condition, row.availability) == ("operational", 100)
 
@@ -76,4 +76,4 @@ def test_the_banner_is_never_green_while_an_incident_is_open(measured, phase, ba
 @pytest.mark.parametrize("published", [pytest.param(3, id="at midnight"), pytest.param(4, id="just now")])
 def test_an_incident_published_today_colours_only_today(published):
     row = shop_row(update(published, shop="outage"))
-    assert [each.condition for each in row.days[-2:]] == ["operational", "outage"]
+    assert [day.condition for day in row.days[-2:]] == ["operational", "outage"]

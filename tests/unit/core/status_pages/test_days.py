@@ -35,7 +35,7 @@ def test_the_status_page_history_covers_the_last_90_days_in_local_time():
 
 def test_a_day_lists_its_outages_and_the_time_without_data():
     changes = {0: Status(), 100: Status(2), 160: Status(1), 200: Status(2), 230: Status(3, no_data="silent")}
-    history = History([Version(since=0)], [Transition(*each) for each in changes.items()])
+    history = History([Version(since=0)], [Transition(*change) for change in changes.items()])
     day = summarise(history, date(1970, 1, 1), Period(0, 1000))
     assert day.outages == ((100, 160), (200, 230))
     assert day.seconds == (("outage", 90), ("degraded", 40), ("no_data", 770))

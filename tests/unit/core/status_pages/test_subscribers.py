@@ -13,7 +13,7 @@ from canopsis.core.status_pages.subscribers import (
     subscriber_id,
 )
 
-SERVICES = [PublicService(business_service=each, name="Website") for each in ("shop", "wiki")]
+SERVICES = [PublicService(business_service=service_id, name="Website") for service_id in ("shop", "wiki")]
 PAGE = StatusPage(id="p", title="P", services=SERVICES, access="link", subscriptions=True)
 ANN = Subscriber(id="s", address="ann@example.org", token="t", confirmed=1, audience=audience_of(PAGE, "key"))
 

@@ -11,7 +11,7 @@ DAYS = 60
 
 
 def suggested(alarms, **parents):
-    known = {each.host: [] for each in alarms} | parents
+    known = {alarm.host: [] for alarm in alarms} | parents
     return propose(alarms, parents=known, timezone="Europe/Paris", now=at(DAYS))
 
 
@@ -43,8 +43,8 @@ def simulated_site(seed):
 
 @pytest.mark.parametrize("seed", range(5))
 def test_parents_are_suggested_but_coinciding_cron_jobs_are_ignored(seed):
-    found = suggested(list(simulated_site(seed)))
-    assert {(x.kind, x.evidence.subject, *x.evidence.followers) for x in found if x.kind != "window"} == {
+    suggestions = suggested(list(simulated_site(seed)))
+    assert {(x.kind, x.evidence.subject, *x.evidence.followers) for x in suggestions if x.kind != "window"} == {
         ("parent", "router", "sw1", "sw2"),
         ("parent", "sw1", "a1", "a2", "a3"),
         ("parent", "sw2", "b1", "b2", "b3"),
@@ -68,8 +68,8 @@ def test_suggestion_is_a_parent_link_or_a_grouping_rule_if_the_host_has_parents(
 
 
 def test_services_that_fail_together_on_each_host_give_one_grouping_rule_suggestion():
-    [found] = suggested([*sequence("db1/disk", "db1/postgres", 5, 5), *sequence("db2/disk", "db2/postgres", 9, 9)])
-    assert found.requests[0].body | {"id": "", "description": ""} == {
+    [suggestion] = suggested([*sequence("db1/disk", "db1/postgres", 5, 5), *sequence("db2/disk", "db2/postgres", 9, 9)])
+    assert suggestion.requests[0].body | {"id": "", "description": ""} == {
         "id": "",
         "description": "",
         "by": "cause",
@@ -96,8 +96,12 @@ def test_weak_evidence_gives_no_suggestion(alarms):
 
 def test_the_shortest_delay_that_silences_most_alarms_is_suggested():
     lengths = [170] * 106 + [HOUR] * 2
-    [found] = suggested([alarm("web1/load", at(0, n * 7), seconds, pages=2) for n, seconds in enumerate(lengths)])
-    assert (found.requests[0].body["problem_delay"], found.replay.pages_saved, found.replay.delayed) == ("3m", 212, 2)
+    [suggestion] = suggested([alarm("web1/load", at(0, n * 7), seconds, pages=2) for n, seconds in enumerate(lengths)])
+    assert (suggestion.requests[0].body["problem_delay"], suggestion.replay.pages_saved, suggestion.replay.delayed) == (
+        "3m",
+        212,
+        2,
+    )
 
 
 @pytest.mark.parametrize(
@@ -111,7 +115,11 @@ def test_the_shortest_delay_that_silences_most_alarms_is_suggested():
 )
 def test_recurring_failure_suggests_a_window_that_does_not_excuse_downtime(days, hour, start, stop, rrule):
     regular = [alarm("db1/load", at(day, hour) + day % 3 * MINUTE, 20 * MINUTE) for day in days]
-    [found] = suggested([*regular, alarm("db1/load", at(10, 15))])
-    window = found.requests[0].body
+    [suggestion] = suggested([*regular, alarm("db1/load", at(10, 15))])
+    window = suggestion.requests[0].body
     assert (window["start"], window["stop"], window["rrule"]) == (f"2026-{start}:00", f"2026-{stop}:00", rrule)
-    assert (window["excuses_downtime"], found.replay.silenced, found.replay.delayed) == (False, len(regular), 0)
+    assert (window["excuses_downtime"], suggestion.replay.silenced, suggestion.replay.delayed) == (
+        False,
+        len(regular),
+        0,
+    )

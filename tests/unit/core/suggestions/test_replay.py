@@ -6,8 +6,10 @@ from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at
 
 
 def outcome(kind, alarms, **fields):
-    found = replay(parse(KINDS[kind].struct, {"id": "r"} | fields), alarms)
-    return sorted(x.name for x in found.silenced_examples), sorted(x.name for x in found.delayed_examples)
+    replay_outcome = replay(parse(KINDS[kind].struct, {"id": "r"} | fields), alarms)
+    return sorted(x.name for x in replay_outcome.silenced_examples), sorted(
+        x.name for x in replay_outcome.delayed_examples
+    )
 
 
 def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
@@ -20,8 +22,8 @@ def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
         alarm("other/disk", at(0), 100),
     ]
     rule = {"id": "r", "pattern": {"resource": None, "state": 2}, "problem_delay": "5m", "enabled": False}
-    found = replay(parse(KINDS["delay-rule"].struct, rule), alarms)
-    assert (found.silenced, found.pages_saved, found.silenced_but_handled, found.delayed) == (2, 4, 1, 2)
+    outcome = replay(parse(KINDS["delay-rule"].struct, rule), alarms)
+    assert (outcome.silenced, outcome.pages_saved, outcome.silenced_but_handled, outcome.delayed) == (2, 4, 1, 2)
 
 
 def test_delay_replay_adds_up_failures_until_five_minutes_of_ok():

@@ -16,8 +16,8 @@ def engine(host="h1", events=0, process="worker", **facts):
 
 def status(*engines, problems=(), unreachable="", away=None):
     servers = [
-        {"name": each, "reachable": each != unreachable, "blocked": "", "away": away or {}}
-        for each in ("mongodb", "rabbitmq-server")
+        {"name": server, "reachable": server != unreachable, "blocked": "", "away": away or {}}
+        for server in ("mongodb", "rabbitmq-server")
     ]
     return {"engines": engines, "problems": problems, "servers": servers}
 
@@ -25,15 +25,18 @@ def status(*engines, problems=(), unreachable="", away=None):
 def inspect(*statuses):
     """Return the findings of the last of several checks, made 10 s apart on the host h1."""
     inspector = Inspector("h1")
-    for number, each in enumerate(statuses):
-        findings = inspector.inspect(each, 10.0 * number)
+    for number, status in enumerate(statuses):
+        findings = inspector.inspect(status, 10.0 * number)
         if inspector.needs_probe(findings, 10.0 * number):
             inspector.note_accepted_probe(10.0 * number)
     return findings
 
 
 def test_only_problems_that_stop_the_site_are_failures():
-    problems = [DOWN, *(DOWN | {"severity": each, "where": each} for each in ("degraded", "starting", "warning"))]
+    problems = [
+        DOWN,
+        *(DOWN | {"severity": severity, "where": severity} for severity in ("degraded", "starting", "warning")),
+    ]
     assert inspect(status(problems=problems)).failures == {SITE: ["process sender: no instance is running; start it"]}
 
 

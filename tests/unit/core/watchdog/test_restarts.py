@@ -31,4 +31,4 @@ def test_a_program_is_restarted_at_most_three_times_an_hour():
     for now in (0, 200, 400):
         assert policy.may_restart("a", now)
         policy.note_restart("a", now)
-    assert [policy.may_restart(*each) for each in (("a", 3599), ("b", 3599), ("a", 3600))] == [False, True, True]
+    assert [policy.may_restart(*attempt) for attempt in (("a", 3599), ("b", 3599), ("a", 3600))] == [False, True, True]

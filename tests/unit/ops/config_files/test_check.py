@@ -25,11 +25,11 @@ def test_problems_in_several_files_are_reported_together(prefix):
     change(prefix, "amqp.conf", "127.0.0.1:8083,broker2:8083", "127.0.0.1")
     change(prefix, "webserver.conf", "metrics = 0", "metrics = maybe")
     change(prefix, "amqp2engines.conf", "next = eventstore", "next = cleaner_events")
-    found = texts(prefix)
-    assert len(found) == 3
-    assert found[0].startswith("etc/amqp.conf [master] hosts: '127.0.0.1' is not valid. Use HOST:PORT")
-    assert found[1].startswith("etc/webserver.conf [webservices] metrics: 'maybe' is not valid. Use true or false")
-    assert "events go in a circle: cleaner_events -> event_filter -> alarm -> cleaner_events" in found[2]
+    messages = texts(prefix)
+    assert len(messages) == 3
+    assert messages[0].startswith("etc/amqp.conf [master] hosts: '127.0.0.1' is not valid. Use HOST:PORT")
+    assert messages[1].startswith("etc/webserver.conf [webservices] metrics: 'maybe' is not valid. Use true or false")
+    assert "events go in a circle: cleaner_events -> event_filter -> alarm -> cleaner_events" in messages[2]
 
 
 @pytest.mark.parametrize("name", [name for name, file in FILES.items() if file.readers and not file.optional])
@@ -87,11 +87,11 @@ def test_a_misspelt_hypcontrol_section_is_reported_with_a_suggestion(prefix):
 )
 def test_secret_files_with_loose_permissions_are_reported(prefix, name, mode, good):
     prefix.etc(name).chmod(mode)
-    found = texts(prefix)
+    messages = texts(prefix)
     if good:
-        assert found == []
+        assert messages == []
     else:
-        (text,) = found
+        (text,) = messages
         wanted = FILES[name].mode
         assert (
             text
@@ -106,9 +106,11 @@ def test_an_unparsable_engine_file_reports_only_its_syntax_error(prefix):
 
 def test_an_unknown_engine_is_reported_with_a_suggestion(prefix):
     change(prefix, "amqp2engines.conf", "[engine:eventstore]", "[engine:eventstor]")
-    found = texts(prefix)
-    assert any("[engine:eventstor]: unknown engine eventstor; needed: eventstore" in text for text in found)
-    assert any("[engine:alarm] next: alarm is followed by eventstore, which does not exist" in text for text in found)
+    messages = texts(prefix)
+    assert any("[engine:eventstor]: unknown engine eventstor; needed: eventstore" in text for text in messages)
+    assert any(
+        "[engine:alarm] next: alarm is followed by eventstore, which does not exist" in text for text in messages
+    )
 
 
 def test_custom_collectd_types_files_are_validated(prefix):
@@ -133,11 +135,11 @@ def package(prefix, monkeypatch):
     groups = (f"[canopsis.{kind}s]\n{kind} = ours.{kind}:IT\n" for kind in ("engine", "source", "notifier"))
     (info / "entry_points.txt").write_text("".join(groups))
     monkeypatch.syspath_prepend(prefix.path)
-    for found in (registry.discover_engines, sources, notifiers):
-        found.cache_clear()
+    for cached_function in (registry.discover_engines, sources, notifiers):
+        cached_function.cache_clear()
     yield
-    for found in (registry.discover_engines, sources, notifiers):
-        found.cache_clear()
+    for cached_function in (registry.discover_engines, sources, notifiers):
+        cached_function.cache_clear()
 
 
 @pytest.mark.usefixtures("package")
@@ -151,6 +153,6 @@ def test_an_extension_that_fails_to_load_is_reported_with_a_remedy(prefix):
 @pytest.mark.usefixtures("package")
 def test_an_engine_that_fails_to_load_is_reported_once(prefix):
     change(prefix, "amqp2engines.conf", "[engine:cleaner_events]", "[engine:engine]\n[engine:cleaner_events]")
-    found = [text for text in texts(prefix) if "ours.engine" in text]
-    assert len(found) == 1
-    assert found[0].startswith("etc/amqp2engines.conf [engine:engine]: the engine engine cannot be loaded; needed: ")
+    messages = [text for text in texts(prefix) if "ours.engine" in text]
+    assert len(messages) == 1
+    assert messages[0].startswith("etc/amqp2engines.conf [engine:engine]: the engine engine cannot be loaded; needed: ")

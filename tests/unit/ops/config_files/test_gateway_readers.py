@@ -25,4 +25,8 @@ def test_an_invalid_gateway_input_section_is_rejected_with_a_remedy(tmp_path, se
     write(prefix, "gateway.conf", f"[gateway]\nnetworks = 127.0.0.1\n{section}\n")
     with pytest.raises(ConfigError, match=problem):
         files.gateway(prefix)
-    assert any(problem in str(each) for each in check.problems(prefix) if "gateway.conf" in each.file)
+    assert any(
+        problem in str(reported_problem)
+        for reported_problem in check.problems(prefix)
+        if "gateway.conf" in reported_problem.file
+    )

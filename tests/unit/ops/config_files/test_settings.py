@@ -81,8 +81,8 @@ LDAP = "[auth:ldap]\nservers = ldaps://a\nbase = dc=x\nroles = ops:operator\n"
 
 def test_a_login_provider_is_configured_by_its_own_section(prefix):
     write(prefix, "webserver.conf", f"[session]\nsecret = s\n[auth]\nproviders = ldap\n{LDAP}")
-    found = settings.webserver(prefix).login(LdapSettings)
-    assert found == LdapSettings(servers=("ldaps://a",), base="dc=x", roles=(("ops", "operator"),))
+    ldap_settings = settings.webserver(prefix).login(LdapSettings)
+    assert ldap_settings == LdapSettings(servers=("ldaps://a",), base="dc=x", roles=(("ops", "operator"),))
 
 
 @pytest.mark.parametrize(

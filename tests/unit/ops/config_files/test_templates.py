@@ -39,7 +39,7 @@ def possible(file: File, title: str) -> list[str]:
 
 def unknown(file: File, path: Path) -> list[str]:
     """Return the sections and keys in the template that the model does not define."""
-    found: list[str] = []
+    unknown_names: list[str] = []
     keys: set[str] = set()
     for line in lines(path):
         if section := SECTION.fullmatch(line):
@@ -47,10 +47,10 @@ def unknown(file: File, path: Path) -> list[str]:
             keys = {
                 key for name in names for model in [section_of(file, name)] if model for key in keys_of(model, name)
             }
-            found += [] if names else [section[0]]
+            unknown_names += [] if names else [section[0]]
         elif (key := KEY.match(line)) and key[1] not in keys:
-            found.append(key[1])
-    return found
+            unknown_names.append(key[1])
+    return unknown_names
 
 
 def test_every_config_file_has_an_ansible_template():

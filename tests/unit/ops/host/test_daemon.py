@@ -128,16 +128,16 @@ class TestEnsure:
     def launched(self, conf, monkeypatch):
         """Records launches on an idle host. After a launch, supervisord responds and has a keeper."""
         assert conf.is_file()
-        found: list[bool] = []
+        launches: list[bool] = []
         keepers: list[Process] = []
         monkeypatch.setattr(processes, "all_processes", lambda: iter(keepers))
         monkeypatch.setattr(processes, "end", lambda _pids, _signal, _timeout: [])
         command = ("python", "-m", "canopsis.cli.keeper", str(conf.parent))
         keeper = Process(2, 1, 2, 2, command, {daemon._RUNS_WATCHDOG: "1"})
         monkeypatch.setattr(daemon, "_spawn_keeper", lambda _prefix: keepers.append(keeper))
-        monkeypatch.setattr(daemon, "answers", lambda _prefix: bool(found))
-        monkeypatch.setattr(daemon, "_launch", lambda _prefix, everything: found.append(everything))
-        return found
+        monkeypatch.setattr(daemon, "answers", lambda _prefix: bool(launches))
+        monkeypatch.setattr(daemon, "_launch", lambda _prefix, everything: launches.append(everything))
+        return launches
 
     def test_ensure_starts_supervisord_and_its_keeper_only_once(self, prefix, launched):
         said: list[str] = []

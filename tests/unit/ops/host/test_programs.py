@@ -27,13 +27,13 @@ def test_program_files_are_parsed_for_command_stop_settings_and_log(prefix):
     )
     write(prefix, "engines/worker.conf", "[program:engine-worker]\ncommand=canopsis engine run worker\n")
     write(prefix, "engines/notes.txt", "[program:not-this]\n")
-    found = programs.read_all(prefix)
-    assert set(found) == {"mongodb", "engine-worker"}
-    mongodb = found["mongodb"]
+    programs_by_name = programs.read_all(prefix)
+    assert set(programs_by_name) == {"mongodb", "engine-worker"}
+    mongodb = programs_by_name["mongodb"]
     assert mongodb.command == "mongod --config x"
     assert (mongodb.stop_signal, mongodb.stop_wait) == ("INT", 120)
     assert mongodb.log == f"{prefix.path}/var/log/mongodb.out"
-    worker = found["engine-worker"]
+    worker = programs_by_name["engine-worker"]
     assert (worker.stop_signal, worker.stop_wait, worker.log) == ("TERM", 10, "")
     assert worker.path == prefix.etc("engines/worker.conf")
 
@@ -113,11 +113,11 @@ class TestProcesses:
             # Until it runs, the kernel may show it without its arguments.
             assert mine.stdout is not None
             assert mine.stdout.readline() == b"\n"
-            found = {process.pid: process for process in processes.all_processes()}
-            process = found[mine.pid]
+            processes_by_pid = {process.pid: process for process in processes.all_processes()}
+            process = processes_by_pid[mine.pid]
             assert process.command[-2:] == ("print(flush=True); input()", "some argument")
-            assert process.parent in found
-            assert mine.pid in found
+            assert process.parent in processes_by_pid
+            assert mine.pid in processes_by_pid
         finally:
             mine.communicate(b"\n")
         assert mine.pid not in {process.pid for process in processes.all_processes()}
@@ -129,10 +129,10 @@ class TestProcesses:
         (folder / "cmdline").write_bytes(b"prog\0-c\0x y\0")
         (folder / "environ").write_bytes(b"A=1\0B=x=y\0C\0")
         (tmp_path / "self").mkdir()
-        (found,) = processes.all_processes(tmp_path)
-        assert (found.pid, found.parent, found.group, found.session) == (42, 7, 40, 3)
-        assert found.command == ("prog", "-c", "x y")
-        assert found.environment == {"A": "1", "B": "x=y", "C": ""}
+        (process,) = processes.all_processes(tmp_path)
+        assert (process.pid, process.parent, process.group, process.session) == (42, 7, 40, 3)
+        assert process.command == ("prog", "-c", "x y")
+        assert process.environment == {"A": "1", "B": "x=y", "C": ""}
 
     @pytest.mark.parametrize("stat", ["42 (a) Z 7 40 3 0", "42 (a) X 7 40 3 0", "", "42 (a) S"])
     def test_dead_and_exiting_processes_are_not_listed(self, tmp_path, stat):
@@ -156,8 +156,8 @@ class TestProcesses:
         folder.mkdir()
         (folder / "stat").write_text("42 (a) S 1 42 3 0")
         (folder / "cmdline").write_bytes(b"prog\0")
-        (found,) = processes.all_processes(tmp_path)
-        assert found.environment == {}
+        (process,) = processes.all_processes(tmp_path)
+        assert process.environment == {}
 
     def test_ancestors_follows_parent_pids_and_tolerates_cycles(self):
         family = [Process(pid, parent, pid, 1, ()) for pid, parent in ((1, 0), (5, 1), (9, 5), (7, 1))]
@@ -219,8 +219,8 @@ class TestOrphans:
         wrapper = self.left(prefix, 10, 1, "rabbitmq-server")
         beam = self.left(prefix, 11, 10, "rabbitmq-server", group=10)
         epmd = self.left(prefix, 12, 1, "rabbitmq-server", session=12)
-        found = {process.pid: process for process in (wrapper, beam, epmd)}
-        assert orphans.main_processes(found) == [wrapper]
+        processes_by_pid = {process.pid: process for process in (wrapper, beam, epmd)}
+        assert orphans.main_processes(processes_by_pid) == [wrapper]
 
     def test_ending_orphans_prints_nothing_when_there_are_none(self, prefix, monkeypatch):
         monkeypatch.setattr(processes, "all_processes", lambda: iter(()))

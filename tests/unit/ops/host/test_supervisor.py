@@ -62,10 +62,10 @@ class FakeProxy:
 
 
 def scripted_supervisor(**answers: Any) -> tuple[Supervisor, FakeProxy]:
-    found = Supervisor(Path("/site/var/run/supervisor.sock"))
+    client = Supervisor(Path("/site/var/run/supervisor.sock"))
     proxy = FakeProxy(answers)
-    found._proxy = proxy
-    return found, proxy
+    client._proxy = proxy
+    return client, proxy
 
 
 def test_process_info_is_converted_to_program_objects():
@@ -228,10 +228,12 @@ def test_wait_returns_when_the_program_reaches_the_wanted_state():
 
 def test_only_programs_in_a_long_backoff_are_restarted_early():
     states = {"db": ("BACKOFF", 52), "young": ("BACKOFF", 53), "off": ("STOPPED", 0), "up": ("RUNNING", 0)}
-    found = [INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()]
+    process_infos = [
+        INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()
+    ]
     files = [{"name": name, "command": "/bin/sh -c false"} for name in states]
     client, proxy = scripted_supervisor(
-        getAllProcessInfo=found, getAllConfigInfo=files, stopProcess=True, startProcess=True
+        getAllProcessInfo=process_infos, getAllConfigInfo=files, stopProcess=True, startProcess=True
     )
     client.hurry(50)
     assert proxy.calls[2:] == [("stopProcess", "db", False), ("startProcess", "db", False)]

@@ -67,11 +67,11 @@ def test_urgent_event_flushes_earlier_events_of_its_partition():
     outbox = Outbox(publisher, registry(), 8, holds=True)
     first, other, urgent = event(state=0), event("b", state=1), event(state=2)
     assert partition_of(first.entity_id, 8) != partition_of(other.entity_id, 8)
-    for each in first, other, urgent:
-        outbox.publish(BatchResult(hops={"context": [each]}))
+    for outgoing_event in first, other, urgent:
+        outbox.publish(BatchResult(hops={"context": [outgoing_event]}))
     assert publisher.sent == []
     outbox.hurry([urgent.entity_id])
     assert len(publisher.sent) == 1
     outbox.release()
-    assert [[each.get("state", 0) for each in json.loads(body)] for _, _, body, _ in publisher.sent] == [[0, 2], [1]]
+    assert [[event.get("state", 0) for event in json.loads(body)] for _, _, body, _ in publisher.sent] == [[0, 2], [1]]
     assert publisher.flushes == 1

@@ -21,7 +21,7 @@ def find_urgent(events):
 
 
 def ids(messages):
-    return [event.event_id for each in messages for event in decode_batch(each.body)]
+    return [event.event_id for message in messages for event in decode_batch(message.body)]
 
 
 def pass_storm(read_ahead, waiting):

@@ -204,7 +204,7 @@ class TestBeats:
             if not written:
                 written.append("refused")
                 raise StoreError("away")
-            written.append({name: each.matched for name, each in counts.items()})
+            written.append({name: count.matched for name, count in counts.items()})
 
         monkeypatch.setattr(rules, "count", count)
         made._counters.rules.add({("event-filter", "a"): RuleCount(2)})
@@ -347,7 +347,7 @@ class TestBeats:
         made, now = beats(publishing, engine), time.monotonic() + 100
         made.turn(now)
         made.turn(now + 2 * RETRY_SECONDS)
-        written = sum(1 for each in servers.write.applied if each)
+        written = sum(1 for writes in servers.write.applied if writes)
         assert (written, publishing.published.count(sent)) == done
         assert engine.forgotten_beats == 1
 

@@ -116,11 +116,11 @@ def test_input_that_would_take_a_naive_parser_minutes_gives_a_small_result(kind,
 
 def test_one_snmpv3_user_can_send_traps_from_a_thousand_engine_ids():
     decoded = [DECODER.decode(v3_trap(b"device%d" % number), "10.0.0.1", NOW) for number in range(1000)]
-    assert {each.message["oid"] for each in decoded} == {"1.3.6.1.6.3.1.1.5.3"}
+    assert {trap.message["oid"] for trap in decoded} == {"1.3.6.1.6.3.1.1.5.3"}
 
 
 @pytest.mark.parametrize(
-    ("kind", "sample"), [(kind, each) for kind, (samples, _) in PARSERS.items() for each in samples]
+    ("kind", "sample"), [(kind, sample) for kind, (samples, _) in PARSERS.items() for sample in samples]
 )
 def test_a_mapper_generated_from_a_sample_message_passes_its_embedded_test(kind, sample):
     message = PARSERS[kind][1](sample) | {"kind": kind, "host": "sw1", "received": NOW}

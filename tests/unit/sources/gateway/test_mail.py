@@ -16,15 +16,15 @@ HTML = (
 
 
 def test_an_encoded_subject_and_html_become_text():
-    found = parse(HTML)
-    assert (found["from"], found["subject"]) == ("ups@example.org", "Température élevée")
-    assert found["body"] == "Room\u00a01: 41 °C\n1 < 2"
+    message = parse(HTML)
+    assert (message["from"], message["subject"]) == ("ups@example.org", "Température élevée")
+    assert message["body"] == "Room\u00a01: 41 °C\n1 < 2"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
 def test_undeclared_charset_is_detected(encoding):
-    found = parse("Subject: Défaut\r\n\r\nPanne électrique".encode(encoding))
-    assert (found["subject"], found["body"]) == ("Défaut", "Panne électrique")
+    message = parse("Subject: Défaut\r\n\r\nPanne électrique".encode(encoding))
+    assert (message["subject"], message["body"]) == ("Défaut", "Panne électrique")
 
 
 def test_a_mail_without_an_id_and_a_date_is_never_taken_for_a_repeat():
@@ -66,8 +66,8 @@ def test_text_is_read_in_the_character_set_that_the_sender_used(label, encoding,
     headers = (
         f"Subject: =?{label}?B?{b64encode(encoded).decode()}?=\r\nContent-Type: text/plain; charset={label}\r\n\r\n"
     )
-    found = parse(headers.encode() + encoded)
-    assert (found["subject"], found["body"]) == (text, text)
+    message = parse(headers.encode() + encoded)
+    assert (message["subject"], message["body"]) == (text, text)
 
 
 @pytest.mark.parametrize(
@@ -108,5 +108,7 @@ def test_an_empty_return_path_alone_is_no_bounce():
 
 
 def test_without_an_smtp_envelope_sender_and_recipients_come_from_the_headers():
-    found = parse(b'Return-Path: <tape@example.org>\r\nTo: "Ops, Paris" <a@example.org>, [noc] <b@example.org>\r\n\r\n')
-    assert (found["from"], found["to"]) == ("tape@example.org", ["a@example.org", "b@example.org"])
+    message = parse(
+        b'Return-Path: <tape@example.org>\r\nTo: "Ops, Paris" <a@example.org>, [noc] <b@example.org>\r\n\r\n'
+    )
+    assert (message["from"], message["to"]) == ("tape@example.org", ["a@example.org", "b@example.org"])

@@ -66,7 +66,7 @@ def test_missing_priority_defaults_to_user_notice():
 @given(st.sampled_from([b"", b"<13>", b"<13>1 ", b"<13>Jun  9 22:14:15 "]), st.binary())
 def test_any_bytes_are_accepted_and_kept_as_text(start, rest):
     line = start + rest + b"."
-    assert parsed(line)["raw"].encode("ascii", "ignore") == bytes(each for each in line if each < 128)
+    assert parsed(line)["raw"].encode("ascii", "ignore") == bytes(byte for byte in line if byte < 128)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
@@ -80,8 +80,8 @@ def test_line_that_was_cut_inside_a_character_keeps_its_other_accents():
 
 
 def test_structured_data_is_parsed():
-    found = parsed(r'<165>1 - h a - - [one@1 x="a \"b\" \]" y=""][two] [text]')
-    assert (found["data"], found["message"]) == ({"one@1": {"x": 'a "b" ]', "y": ""}, "two": {}}, "[text]")
+    record = parsed(r'<165>1 - h a - - [one@1 x="a \"b\" \]" y=""][two] [text]')
+    assert (record["data"], record["message"]) == ({"one@1": {"x": 'a "b" ]', "y": ""}, "two": {}}, "[text]")
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_octet_counted_and_newline_delimited_messages_can_share_a_stream():
 @pytest.mark.parametrize("start", [b"<", b"100000 <"])
 def test_a_long_line_is_truncated_and_the_next_one_is_read(start):
     stream = start + b"x" * 99_999 + b"\n<1>next\n"
-    assert [len(each) for each in split(*(stream[at : at + 999] for at in range(0, len(stream), 999)))] == [
+    assert [len(frame) for frame in split(*(stream[at : at + 999] for at in range(0, len(stream), 999)))] == [
         MAX_LINE,
         7,
         0,
@@ -117,4 +117,4 @@ def test_a_long_line_is_truncated_and_the_next_one_is_read(start):
 
 @given(st.lists(st.sampled_from([b"<", b"1", b"7", b"0", b" ", b"\n", b"\0", b"x"])).map(b"".join))
 def test_the_lines_are_the_same_if_the_bytes_arrive_one_by_one(stream):
-    assert split(stream) == split(*(bytes([each]) for each in stream))
+    assert split(stream) == split(*(bytes([byte]) for byte in stream))

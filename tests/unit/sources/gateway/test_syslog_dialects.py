@@ -39,8 +39,8 @@ RELAYED = "2026-06-09T22:14:16+02:00"
 )
 @pytest.mark.parametrize("tag", ["%LINK-3-UPDOWN:", "%PKT_INFRA-LINK-3-UPDOWN :"])
 def test_the_cisco_message_id_is_parsed_as_the_app_with_any_header_format(header, host, time, tag):
-    found = parsed(f"<187>{header}{tag} Interface Gi0/4")
-    assert [found[x] for x in ("host", "time", "app", "message")] == [host, time, tag.rstrip(" :"), "Interface Gi0/4"]
+    record = parsed(f"<187>{header}{tag} Interface Gi0/4")
+    assert [record[x] for x in ("host", "time", "app", "message")] == [host, time, tag.rstrip(" :"), "Interface Gi0/4"]
 
 
 @pytest.mark.parametrize(
@@ -89,16 +89,16 @@ def test_host_and_app_are_parsed_from_other_vendor_formats(line, host, app, mess
     ],
 )
 def test_first_word_of_a_sentence_is_not_mistaken_for_a_host(host, text):
-    found = parsed(f"<11>Jun  9 22:14:15 {host} {text}")
-    assert (found["host"], found["message"]) == (host, text)
+    record = parsed(f"<11>Jun  9 22:14:15 {host} {text}")
+    assert (record["host"], record["message"]) == (host, text)
 
 
 @pytest.mark.parametrize("separator", [" ", ","])
 def test_fortigate_host_and_time_are_read_from_key_value_pairs(separator):
     pairs = ["date=2026-06-09", "time=22:14:15", 'devname="fw 1"', 'tz="-0500"', r'msg="Said \"a=b\", twice"']
-    found = parsed("<188>" + separator.join(pairs))
-    assert (found["host"], found["time"]) == ("fw 1", "2026-06-09T22:14:15-05:00")
-    assert (found["pairs"]["msg"], len(found["pairs"])) == ('Said "a=b", twice', 5)
+    record = parsed("<188>" + separator.join(pairs))
+    assert (record["host"], record["time"]) == ("fw 1", "2026-06-09T22:14:15-05:00")
+    assert (record["pairs"]["msg"], len(record["pairs"])) == ('Said "a=b", twice', 5)
 
 
 @pytest.mark.parametrize(
@@ -125,9 +125,9 @@ LINE = "<10>Jun  9 22:14:15 nas1 raid[7]: disk 2 failed"
     "text", [f"\xa0{LINE}", f" \t{LINE}", f"\x1b[1;31m{LINE}\x1b[0m", f"\ufeff{LINE}", LINE.replace(" ", "\xa0")]
 )
 def test_invisible_characters_do_not_hide_the_priority_or_the_header(text):
-    found = parsed(text)
-    assert (found["severity"], found["host"], found["message"]) == ("critical", "nas1", "disk 2 failed")
-    assert found["raw"] == text
+    record = parsed(text)
+    assert (record["severity"], record["host"], record["message"]) == ("critical", "nas1", "disk 2 failed")
+    assert record["raw"] == text
 
 
 def test_the_text_of_a_regular_line_keeps_its_no_break_spaces():

@@ -52,10 +52,10 @@ def update(problem, action, message="", user="1"):
 @pytest.fixture
 def zabbix():
     """A Zabbix with one open problem, which has been sent."""
-    found = FakeZabbix()
-    found.add()
-    assert found.changes() == ["problem 1 in Linux"]
-    return found
+    fake_zabbix = FakeZabbix()
+    fake_zabbix.add()
+    assert fake_zabbix.changes() == ["problem 1 in Linux"]
+    return fake_zabbix
 
 
 def test_each_change_is_sent_once(zabbix):

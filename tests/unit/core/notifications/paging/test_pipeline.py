@@ -89,7 +89,7 @@ class MemoryRecords:
         self.results: dict[str, DeliveryResult] = {}
 
     def all_notices(self) -> list[Notice]:
-        return [msgspec.json.decode(each, type=Notice) for each in self.encoded.values()]
+        return [msgspec.json.decode(encoded_notice, type=Notice) for encoded_notice in self.encoded.values()]
 
     def alarms(self, alarm_ids):
         return [alarm for alarm in self.alarm_by_id.values() if alarm.id in alarm_ids]
@@ -185,7 +185,7 @@ class Desk:
         ]
         result = run_round(
             self.records,
-            rules={each.rule.id: each for each in self.rules.rules},
+            rules={compiled_rule.rule.id: compiled_rule for compiled_rule in self.rules.rules},
             directory=self.directory,
             changes=changes,
             woken=[*due, *woken],
@@ -241,7 +241,7 @@ def test_comments_and_state_changes_do_not_delay_reminders_or_escalation():
     desk.open()
     desk.wait(9 * MINUTE)
     assert len(desk.happen("comment") + desk.happen("stateinc", state=3)) == 2
-    assert [each.split()[1] for each in desk.wait(MINUTE) + desk.wait(5 * MINUTE)] == ["reminder", "escalation"]
+    assert [message.split()[1] for message in desk.wait(MINUTE) + desk.wait(5 * MINUTE)] == ["reminder", "escalation"]
 
 
 def test_after_a_handover_the_next_on_call_gets_the_first_message_and_not_a_reminder_too():
@@ -432,8 +432,8 @@ def test_digest_lists_its_messages_and_is_not_a_resolution_or_a_test():
 
 
 def test_mail_address_becomes_a_mail_receiver():
-    found = mailbox("ann@example.org")
-    assert (found.notifier, found.settings) == ("mail", {"to": ["ann@example.org"]})
+    receiver = mailbox("ann@example.org")
+    assert (receiver.notifier, receiver.settings) == ("mail", {"to": ["ann@example.org"]})
 
 
 def test_a_contact_with_a_bad_address_is_refused():
@@ -449,7 +449,7 @@ def test_a_rule_does_not_trigger_if_only_part_of_its_pattern_matches():
 
 def test_recipient_addresses_are_parsed_by_kind():
     assert address_of("rota:ops/2") == Address("rota", "ops", 2)
-    assert [address_of(each).kind for each in ("room", "a@b.org", "contact:a", "alarm:owner")] == [
+    assert [address_of(address).kind for address in ("room", "a@b.org", "contact:a", "alarm:owner")] == [
         *("receiver", "mail", "contact", "alarm")
     ]
 
@@ -876,8 +876,8 @@ def test_the_recipient_directory_lists_fallback_alert_tracking_and_repeating_rec
     receivers = {name: Receiver(id=name, notifier=name) for name in ("pagerduty", "pushover", "slack")}
     settings = {"default": NotificationSettings(id="default", fallback=["slack"])}
     stored = {"receiver": receivers, "contact": {}, "rota": {}, "notification-settings": settings}
-    found = Directory.of(stored, tracking_notifiers={"pagerduty"}, repeating_notifiers={"pushover"})
-    assert (found.fallback, found.tracking, found.repeating) == (["slack"], {"pagerduty"}, {"pushover"})
+    directory = Directory.of(stored, tracking_notifiers={"pagerduty"}, repeating_notifiers={"pushover"})
+    assert (directory.fallback, directory.tracking, directory.repeating) == (["slack"], {"pagerduty"}, {"pushover"})
 
 
 LEGACY = {"_id": "a/r", "rule": "r", "alarm_id": "a", "armed": True, "since": MONDAY - HOUR, "state": 2, "count": 2}

@@ -41,5 +41,5 @@ def test_a_forecast_expects_the_page_at_the_end_of_the_hold():
     desk.open()
     rules, alarm = {"r": desk.rules.rules[0]}, desk.alarms["a"]
     scenario = Scenario(rules=rules, directory=desk.directory, alarms=[alarm], notices=[desk.notices["a/r"]])
-    found = forecast(scenario, alarm, desk.now)
-    assert [(each.t - MONDAY, each.reason) for each in found] == [(0, "repair"), (5 * MINUTE, "told")]
+    findings = forecast(scenario, alarm, desk.now)
+    assert [(finding.t - MONDAY, finding.reason) for finding in findings] == [(0, "repair"), (5 * MINUTE, "told")]

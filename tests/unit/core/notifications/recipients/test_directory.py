@@ -31,7 +31,7 @@ def test_push_reaches_only_a_contact_who_exists_and_is_active():
     assert [(destination.name, destination.label) for destination in audience.destinations.values()] == [
         ("push:ann", "Ann")
     ]
-    assert [each.detail for each in audience.missing] == ["push:bob", "push:nobody"]
+    assert [finding.detail for finding in audience.missing] == ["push:bob", "push:nobody"]
 
 
 def test_alarms_with_many_different_owners_do_not_grow_the_cache_without_limit():

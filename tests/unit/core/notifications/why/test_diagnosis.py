@@ -59,9 +59,9 @@ def test_a_delay_rule_on_the_cause_does_not_excuse_a_missing_page():
 
 @pytest.mark.parametrize("rule", [PAGE, PAGE | {"on": ["stateinc"]}, HOOK | {"on": ["opened"]}])
 def test_an_alarm_that_its_matching_rule_never_processed_is_diagnosed_as_overdue(rule):
-    found = diagnosis(rule, PAGE | {"after": "1h"})
-    assert (found.reason, found.rule) == ("unseen", "r0")
-    assert found.deadline < NOW
+    explanation = diagnosis(rule, PAGE | {"after": "1h"})
+    assert (explanation.reason, explanation.rule) == ("unseen", "r0")
+    assert explanation.deadline < NOW
 
 
 def test_a_missing_message_is_diagnosed_even_if_the_alarm_is_recorded_as_handled():

@@ -22,8 +22,8 @@ def derive(desk: Desk, name: str = "a", **options) -> ProblemState | None:
 
 
 def summarise(desk: Desk, name: str = "a", **options) -> tuple[str, str]:
-    found = derive(desk, name, **options)
-    return found.state, found.reason
+    problem_state = derive(desk, name, **options)
+    return problem_state.state, problem_state.reason
 
 
 def open_group(*rules, **follower) -> Desk:
@@ -73,8 +73,12 @@ def test_a_failed_delivery_is_shown_with_its_recipient_even_on_an_acknowledged_a
     desk.fail("pager")
     desk.open("sw")
     desk.open(**following(), unnotified=UnnotifiedMark(MONDAY, "r", "failed", "sw"), ack=Mark("ann", "", MONDAY))
-    found = derive(desk)
-    assert (found.state, found.text, found.through) == ("not_notified", "the delivery to pager failed", "sw")
+    problem_state = derive(desk)
+    assert (problem_state.state, problem_state.text, problem_state.through) == (
+        "not_notified",
+        "the delivery to pager failed",
+        "sw",
+    )
     desk.open("b", unnotified=UnnotifiedMark(MONDAY, "gone", "delayed", "b"))
     assert (*summarise(desk, "b"), derive(desk, "b").through) == ("not_notified", "unreached", "")
 
@@ -106,8 +110,8 @@ def test_a_problem_that_no_rule_pages_for_is_not_notified():
 def test_a_muted_alarm_shows_who_muted_it_and_until_when(fields, expected):
     desk = Desk(rule(after=0))
     desk.open(**fields)
-    found = derive(desk)
-    assert (found.state, found.reason, found.by, found.until) == ("muted", *expected)
+    problem_state = derive(desk)
+    assert (problem_state.state, problem_state.reason, problem_state.by, problem_state.until) == ("muted", *expected)
 
 
 def test_an_alarm_stops_showing_as_muted_as_soon_as_its_maintenance_ends():
@@ -158,8 +162,13 @@ def test_acknowledging_a_root_cause_does_not_mute_alarms_that_join_later():
 def test_the_window_of_a_cause_mutes_its_grouped_alarms():
     desk = open_group(rule())
     desk.happen("pbhenter", "sw", maintenance=WINDOW)
-    found = derive(desk)
-    assert (found.state, found.detail, found.until, found.through) == ("muted", "work", MONDAY + 600, "sw")
+    problem_state = derive(desk)
+    assert (problem_state.state, problem_state.detail, problem_state.until, problem_state.through) == (
+        "muted",
+        "work",
+        MONDAY + 600,
+        "sw",
+    )
 
 
 def test_the_earliest_page_time_of_all_rules_is_shown_until_one_has_paged():

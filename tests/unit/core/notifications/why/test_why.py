@@ -59,11 +59,11 @@ def alarm(**fields) -> Alarm:
 
 
 def rules(*given, kind=KIND):
-    found = build_rule_set(
-        kind, [{"id": f"r{n}", "pattern": {"component": "web"}} | each for n, each in enumerate(given)], {}
+    rule_set = build_rule_set(
+        kind, [{"id": f"r{n}", "pattern": {"component": "web"}} | fields for n, fields in enumerate(given)], {}
     )
-    assert found.refused == ()
-    return found
+    assert rule_set.refused == ()
+    return rule_set
 
 
 def dry_run(*given, leader=None, **fields):
@@ -71,7 +71,10 @@ def dry_run(*given, leader=None, **fields):
 
 
 def describe_plan(found):
-    return [f"{each.t - NOW:.0f} {' '.join(each.happened) or each.reason} {each.detail}".strip() for each in found]
+    return [
+        f"{finding.t - NOW:.0f} {' '.join(finding.happened) or finding.reason} {finding.detail}".strip()
+        for finding in found
+    ]
 
 
 def step(kind, value=2, t=0.0, e="e", message=""):
@@ -80,9 +83,9 @@ def step(kind, value=2, t=0.0, e="e", message=""):
 
 def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     steps = [{"after": "15m", "to": ["rota:ops/3", "chat"]}, {"after": "2d", "to": ["pager"]}]
-    (found,) = dry_run({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
-    assert [(stage.stage, stage.passed) for stage in found.stages] == [(name, True) for name in STAGES]
-    assert describe_plan(found.plan) == [
+    (preview,) = dry_run({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
+    assert [(stage.stage, stage.passed) for stage in preview.stages] == [(name, True) for name in STAGES]
+    assert describe_plan(preview.plan) == [
         "0 opened ann@x.org",
         "300 reminder ann@x.org",
         "600 opened bob@x.org",
@@ -90,8 +93,8 @@ def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
         # The chat does not stand in for the missing person, so the next step follows at once.
         "900 escalation chat, pager",
     ]
-    assert (found.plan[0].people, found.subject) == (("Ann",), "CRITICAL web")
-    assert "For: Ann" in found.body
+    assert (preview.plan[0].people, preview.subject) == (("Ann",), "CRITICAL web")
+    assert "For: Ann" in preview.body
 
 
 @pytest.mark.parametrize(
@@ -116,27 +119,33 @@ def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     ],
 )
 def test_a_dry_run_shows_which_stage_blocks_a_notification_and_why(rule, fields, holding, plan):
-    (found,) = dry_run(rule, **fields)
-    *before, outbox = found.stages
-    assert {each.stage: each.verdicts[0].reason for each in before if not each.passed} == holding
-    assert (describe_plan(found.plan), outbox.passed) == (plan, not holding)
-    assert bool(found.subject) == ("schedule" not in holding)
+    (preview,) = dry_run(rule, **fields)
+    *before, outbox = preview.stages
+    assert {stage.stage: stage.verdicts[0].reason for stage in before if not stage.passed} == holding
+    assert (describe_plan(preview.plan), outbox.passed) == (plan, not holding)
+    assert bool(preview.subject) == ("schedule" not in holding)
 
 
 @pytest.mark.parametrize(("schedule", "is_sent"), [({}, True), (LATER, False)])
 def test_a_write_back_rule_obeys_its_schedule_but_ignores_maintenance_and_snooze(schedule, is_sent):
     muted = PLANNED | {"snooze": SnoozeMark("eve", "", 0, NOW + 90), "pending_until": NOW + 9}
-    (found,) = dry_run({"notifier": "write-back-icinga"} | schedule, **muted)
-    assert [(stage.stage, stage.passed) for stage in found.stages] == [("schedule", is_sent), ("outbox", is_sent)]
-    assert (found.on, found.subject, found.plan) == (["ack", "ackremove"], "", [])
+    (preview,) = dry_run({"notifier": "write-back-icinga"} | schedule, **muted)
+    assert [(stage.stage, stage.passed) for stage in preview.stages] == [("schedule", is_sent), ("outbox", is_sent)]
+    assert (preview.on, preview.subject, preview.plan) == (["ack", "ackremove"], "", [])
 
 
 def test_grouped_alarm_is_notified_through_its_cause_unless_that_is_in_maintenance():
-    (found,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
-    assert (describe_plan(found.stages[5].verdicts), describe_plan(found.plan)) == (["0 folded sw"], ["0 opened chat"])
-    assert (found.plan[0].through, found.subject) == ("sw", "CRITICAL sw")
-    (found,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw", **PLANNED), **BEHIND)
-    assert (describe_plan(found.plan), found.stages[-1].passed) == (["0 maintenance work", "300 opened chat"], False)
+    (preview,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
+    assert (describe_plan(preview.stages[5].verdicts), describe_plan(preview.plan)) == (
+        ["0 folded sw"],
+        ["0 opened chat"],
+    )
+    assert (preview.plan[0].through, preview.subject) == ("sw", "CRITICAL sw")
+    (preview,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw", **PLANNED), **BEHIND)
+    assert (describe_plan(preview.plan), preview.stages[-1].passed) == (
+        ["0 maintenance work", "300 opened chat"],
+        False,
+    )
 
 
 def test_dry_run_deduplicates_receivers_and_reports_template_errors():
@@ -160,8 +169,8 @@ def test_the_escalation_forecast_is_bounded_and_does_not_modify_notification_sta
     notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, armed=True, since=0.0)
     before = msgspec.json.encode(notice)
     monkeypatch.setattr(forecasts, "MAX_ROUNDS", 3)
-    found = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
-    assert describe_plan(found) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
+    findings = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
+    assert describe_plan(findings) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
     assert msgspec.json.encode(notice) == before
 
 
@@ -169,16 +178,16 @@ def test_the_forecast_for_an_alarm_that_has_just_opened_waits_for_the_full_delay
     (ready,) = rules({"to": ["chat"], "after": "2m"}).rules
     opening = AlarmChange("a", "e", words=("opened",), triggered=("r0",), state=2, at=NOW, opened_on="x")
     new = alarm(created=NOW, updated=NOW)
-    found = forecast(Scenario({"r0": ready}, DIRECTORY, [new]), new, NOW, changes=[opening])
-    assert describe_plan(found) == ["0 young", "120 opened chat"]
+    findings = forecast(Scenario({"r0": ready}, DIRECTORY, [new]), new, NOW, changes=[opening])
+    assert describe_plan(findings) == ["0 young", "120 opened chat"]
 
 
 def test_a_forecast_shows_a_handover_at_its_time_while_another_rule_still_escalates():
     given = rules({"to": ["rota:ops"]}, {"to": ["chat"], "escalate": [{"after": "1h", "to": ["pager"]}]})
     ready = {rule.rule.id: rule for rule in given.rules}
     notices = [Notice(id=f"a/{name}", rule=name, alarm_id="a", phase=Phase.WAITING, since=0.0) for name in ready]
-    found = forecast(Scenario(ready, DIRECTORY, [alarm()], notices), alarm(), NOW)
-    assert describe_plan(found) == [
+    findings = forecast(Scenario(ready, DIRECTORY, [alarm()], notices), alarm(), NOW)
+    assert describe_plan(findings) == [
         "0 opened ann@x.org",
         "0 opened chat",
         "600 opened bob@x.org",
@@ -215,8 +224,8 @@ def record(*, decided=(), messages=(), notice=None, foreseen=(), matches=True, *
     ],
 )
 def test_a_matching_rule_that_has_sent_nothing_is_shown_with_the_reason(facts, held):
-    found = record(**facts)
-    assert (describe_plan(found.held()), found.matching()) == (held, ["r0"])
+    alarm_record = record(**facts)
+    assert (describe_plan(alarm_record.held()), alarm_record.matching()) == (held, ["r0"])
 
 
 def test_explanation_shows_the_current_hold_and_missed_recipients():
@@ -225,8 +234,11 @@ def test_explanation_shows_the_current_hold_and_missed_recipients():
         return Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, log=log, **fields)
 
     soon = [verdict_at("r0", NOW, Verdict("snoozed")), verdict_at("r0", NOW + 5, Verdict("told"))]
-    found = record(notice=notice("young", "gap", "gap", "told"), foreseen=soon)
-    assert (describe_plan(found.held()), describe_plan(found.next())) == (["-9 gap", "0 snoozed"], ["5 told"])
+    alarm_record = record(notice=notice("young", "gap", "gap", "told"), foreseen=soon)
+    assert (describe_plan(alarm_record.held()), describe_plan(alarm_record.next())) == (
+        ["-9 gap", "0 snoozed"],
+        ["5 told"],
+    )
     assert describe_plan(record(notice=notice("young", "ok")).held()) == ["-9 ok"]
     assert record(notice=notice("told", "ok", recipients=[Recipient(name="chat")])).held() == []
     assert (list(rules_that_grouped([notice("folded", "ok")])), list(rules_that_grouped([notice("ok")]))) == (
@@ -237,17 +249,17 @@ def test_explanation_shows_the_current_hold_and_missed_recipients():
 
 def test_the_summary_has_the_first_and_the_latest_message_to_each_receiver():
     sent = [message(1, "chat"), message(2, "chat", "r1"), message(3, "chat"), message(4), message(5, rule="r1")]
-    assert [each.t for each in record(messages=sent).told()] == [1, 3, 4, 5]
+    assert [delivery.t for delivery in record(messages=sent).told()] == [1, 3, 4, 5]
 
 
 def test_a_message_about_the_cause_from_before_the_alarm_is_marked_as_earlier():
-    found = label_cause_messages([message(NOW - 61), message(NOW - 60)], alarm(**BEHIND))
-    assert [(each.through, each.earlier) for each in found] == [("sw", True), ("sw", False)]
+    deliveries = label_cause_messages([message(NOW - 61), message(NOW - 60)], alarm(**BEHIND))
+    assert [(delivery.through, delivery.earlier) for delivery in deliveries] == [("sw", True), ("sw", False)]
 
 
 def test_explaining_a_resolved_alarm_uses_the_state_it_had_while_failing():
     steps = [step("stateinc", 1), step("stateinc", 2), step("statedec", 1), step("statedec", 0)]
-    assert [each["state"] for each in applied_rules.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
+    assert [alert["state"] for alert in applied_rules.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
     (alert,) = applied_rules.alerts_of(alarm(steps=steps))
     (ready,) = rules(DIRECT | {"pattern": {"component": "db", "state": 2, "team": "x"}}).rules
     assert applied_rules.explain_mismatch(ready.rule, alert).fields == ["component", "team"]
@@ -255,20 +267,20 @@ def test_explaining_a_resolved_alarm_uses_the_state_it_had_while_failing():
 
 def test_a_long_event_history_is_shortened_to_the_first_and_the_newest_events():
     steps = [step("statecounter", e=""), *(step(kind, e=str(n)) for n in range(30) for kind in ("ack", "comment"))]
-    found = applied_rules.with_trails(applied_rules.events_of(alarm(steps=steps)), {"0": []})
-    assert [each.event_id for each in found] == ["0", *map(str, range(11, 30))]
-    assert (found[0].steps, found[0].trail, found[1].trail) == (["ack", "comment"], [], None)
+    events = applied_rules.with_trails(applied_rules.events_of(alarm(steps=steps)), {"0": []})
+    assert [event.event_id for event in events] == ["0", *map(str, range(11, 30))]
+    assert (events[0].steps, events[0].trail, events[1].trail) == (["ack", "comment"], [], None)
 
 
 def test_windows_and_timing_rules_are_listed_as_applied_ended_or_matching():
     def timing(around, **fields):
-        found = applied_rules.timing_of(alarm(**fields), around, NOW)
-        return [f"{each.kind} {each.rule} {each.effect}" for each in found]
+        timing_rules = applied_rules.timing_of(alarm(**fields), around, NOW)
+        return [f"{rule.kind} {rule.rule} {rule.effect}" for rule in timing_rules]
 
     delays = rules({"resolve_delay": "1m"}, {"problem_delay": "1m"}, {"problem_delay": "2m"}, kind=delay_rule.KIND)
     around = TimingRules(delays=delays, flapping=rules({}, kind=flapping_rule.KIND))
     assert timing(around, pending_until=NOW + 1) == [
-        *(f"delay-rule {each}" for each in ("r0 matches", "r1 marks", "r2 matches")),
+        *(f"delay-rule {description}" for description in ("r0 matches", "r1 marks", "r2 matches")),
         "flapping-rule r0 matches",
     ]
     steps = [step("pbhenter", message="old: a: b"), step("ack"), step("pbhenter", message="work")]
@@ -282,5 +294,5 @@ def test_windows_and_timing_rules_are_listed_as_applied_ended_or_matching():
 
 
 def test_a_dry_run_of_a_webhook_rule_shows_the_subject_that_the_webhook_gets():
-    (found,) = dry_run(DIRECT | {"on": ["opened"]})
-    assert found.subject == "[critical] web: opened"
+    (preview,) = dry_run(DIRECT | {"on": ["opened"]})
+    assert preview.subject == "[critical] web: opened"
