@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from canopsis.core import slack
 from canopsis.core.notifications.messages.context import index_person_names, with_names
 from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.notifications.recipients.receiver import DEFAULT_PER_MINUTE, Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
@@ -83,6 +84,16 @@ class SenderSnapshot:
     def now(self) -> float:
         """The current Unix time, computed from the snapshot's time and age."""
         return self.began + self.age
+
+    @property
+    def site_url(self) -> str:
+        return self.links.site_url
+
+    def sends_pages_through(self, server: str) -> bool:
+        """Whether notifications may use the mail server with this id."""
+        receivers = [*self.receivers.values(), *(rule.private_receiver for rule in self.rules.values())]
+        named_servers = [receiver.settings.get("server") for receiver in receivers if receiver]
+        return server == mail_server.DEFAULT or server in named_servers
 
     @cached_property
     def person_names(self) -> dict[str, str]:

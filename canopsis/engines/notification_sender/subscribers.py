@@ -13,18 +13,18 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from email.message import EmailMessage
 from math import inf
+from typing import Protocol
 
 import msgspec
 
-from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.status_pages.announcements import MAX_AGE, announce_change, announce_update, compare_work
 from canopsis.core.status_pages.planned_work import next_work
 from canopsis.core.status_pages.status_page import KIND, StatusPage
 from canopsis.core.status_pages.subscribers import CONFIRMATION, Subscriber
-from canopsis.engines.notification_sender.delivery import MAX_PAUSE, TURN_SECONDS, SenderSnapshot
 from canopsis.engines.notification_sender.subscriber_mails import MailWriter
 from canopsis.errors import DeliveryError, InputError, SendingLimitError, StoreError, UnknownMailboxError, bounded
 from canopsis.notifiers import mail
+from canopsis.runtime.contract import Context
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import rules, status_pages
 from canopsis.store.live_rules import LiveDeclared
@@ -37,7 +37,10 @@ POLL_SECONDS = 10.0
 CLAIM_SECONDS = 120.0
 """After a crash, the mail that was being sent is due again after this long."""
 
-MIN_PAUSE = 30.0
+TURN_SECONDS = 3.0
+"""The thread starts mails for at most this long at a time, so that shutdown is not delayed."""
+
+MIN_PAUSE, MAX_PAUSE = 30.0, 600.0
 
 SHARED_MAILS_PER_DAY = 5000
 """Half of what a mailbox at Microsoft 365 may send. The other half is left to pages."""
@@ -46,6 +49,24 @@ QUOTA_PAUSE = 3600.0
 """After an account has reached its quota, pages get whatever frees up in this many seconds."""
 
 _LOG = logging.getLogger(__name__)
+
+
+class SiteSnapshot(Protocol):
+    """What this mail needs from the engine that runs it."""
+
+    @property
+    def ctx(self) -> Context: ...
+
+    @property
+    def began(self) -> float: ...
+
+    @property
+    def now(self) -> float: ...
+
+    @property
+    def site_url(self) -> str: ...
+
+    def sends_pages_through(self, server: str) -> bool: ...
 
 
 @dataclass(slots=True)
@@ -91,7 +112,7 @@ class SubscriberMailer:
     def is_idle(self) -> bool:
         return self._thread is None or not self._thread.is_alive()
 
-    def start(self, snapshot: SenderSnapshot) -> None:
+    def start(self, snapshot: SiteSnapshot) -> None:
         """Start the turns, unless the previous ones are still running. Raises StoreError."""
         is_unused = not self._progress and 0 <= snapshot.began - self._last_started < POLL_SECONDS
         if is_unused or not self.is_idle:
@@ -114,7 +135,7 @@ class SubscriberMailer:
         if self._thread is not None:
             self._thread.join(TURN_SECONDS)
 
-    def _run(self, pages: Sequence[StatusPage], snapshot: SenderSnapshot) -> None:
+    def _run(self, pages: Sequence[StatusPage], snapshot: SiteSnapshot) -> None:
         attempt = self._failed_items.attempt
         try:
             for page in pages:
@@ -137,13 +158,13 @@ class _PageTurn:
     """Queues and sends the mail of one status page. Its methods raise StoreError."""
 
     def __init__(
-        self, page: StatusPage, progress: _PageProgress, snapshot: SenderSnapshot, *, server_pacer: _Pacer
+        self, page: StatusPage, progress: _PageProgress, snapshot: SiteSnapshot, *, server_pacer: _Pacer
     ) -> None:
         self._page = page
         self._progress = progress
         self._snapshot = snapshot
         self._ask = snapshot.ctx.ask
-        self._site_url = page.public_url.rstrip("/") or snapshot.links.site_url
+        self._site_url = page.public_url.rstrip("/") or snapshot.site_url
         self._server_pacer = server_pacer
 
     def queue_updates(self) -> None:
@@ -206,12 +227,7 @@ class _PageTurn:
     def _check_daily_limit(self) -> None:
         """Raise DeliveryError if subscribers have used up their share of the mail server's quota."""
         server = self._page.mail_server
-        receivers = [
-            *self._snapshot.receivers.values(),
-            *(rule.private_receiver for rule in self._snapshot.rules.values()),
-        ]
-        named_servers = [receiver.settings.get("server") for receiver in receivers if receiver]
-        sends_pages = server == mail_server.DEFAULT or server in named_servers
+        sends_pages = self._snapshot.sends_pages_through(server)
         limit = self._page.mails_per_day or (SHARED_MAILS_PER_DAY if sends_pages else 0)
         if limit and self._ask(subscribers.count_sent_mails, server, self._snapshot.now) >= limit:
             reason = f"The limit of {limit} mails a day is reached. Raise mails_per_day, or use another mail_server."
