@@ -173,6 +173,7 @@ _MOVES = (
     ("core.notifications", "core.notifications.recipients", "address_masking directory mail_server receiver"),
     ("engines.reports", "engines.on_call", "shift_notices"),
     ("engines.reports", "engines.incidents", "incidents:timelines"),
+    ("engines.notification_sender", "engines.status_pages", "subscriber_mails subscribers"),
 )
 """Each row has the old package, the new package, and the modules as ``name`` or ``old:new``."""
 

@@ -22,8 +22,8 @@ from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import BatchedOutbox
 from canopsis.engines.notification_sender.recent_changes import ChangeLookup
 from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
-from canopsis.engines.notification_sender.subscribers import SubscriberMailer
 from canopsis.engines.notification_sender.threads import DeliveryPool
+from canopsis.engines.status_pages.subscribers import SubscriberMailer
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.store import notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules

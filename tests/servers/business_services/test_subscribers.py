@@ -284,7 +284,7 @@ def test_two_status_pages_take_turns_and_stay_below_30_mails_a_minute_by_default
 
 @pytest.mark.parametrize("remedy", [{"mails_per_day": 2}, {"mail_server": "bulk"}])
 def test_subscribers_leave_a_share_of_the_daily_quota_to_pages_even_after_a_restart(site, monkeypatch, remedy):
-    monkeypatch.setattr("canopsis.engines.notification_sender.subscribers.SHARED_MAILS_PER_DAY", 1, raising=False)
+    monkeypatch.setattr("canopsis.engines.status_pages.subscribers.SHARED_MAILS_PER_DAY", 1)
     [server] = site.get("/mail-servers")
     site.save("mail-server", "bulk", **{name: server[name] for name in ("host", "port", "security", "sender")})
     site.add(ANN)

@@ -13,10 +13,11 @@ import pytest
 
 from canopsis.core.notifications.messages.ack_links import parse_link_id
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
-from canopsis.engines.notification_sender import delivery, outbox, subscribers, threads
+from canopsis.engines.notification_sender import delivery, outbox, threads
 from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
+from canopsis.engines.status_pages import subscribers
 from canopsis.errors import ConfigError, DeliveryError, StoreError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier

@@ -21,7 +21,7 @@ from canopsis.core.status_pages.announcements import MAX_AGE, announce_change, a
 from canopsis.core.status_pages.planned_work import next_work
 from canopsis.core.status_pages.status_page import KIND, StatusPage
 from canopsis.core.status_pages.subscribers import CONFIRMATION, Subscriber
-from canopsis.engines.notification_sender.subscriber_mails import MailWriter
+from canopsis.engines.status_pages.subscriber_mails import MailWriter
 from canopsis.errors import DeliveryError, InputError, SendingLimitError, StoreError, UnknownMailboxError, bounded
 from canopsis.notifiers import mail
 from canopsis.runtime.contract import Context

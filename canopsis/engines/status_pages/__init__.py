@@ -1,0 +1,1 @@
+"""Mail to the subscribers of status pages. The notification sender's process runs it."""
