@@ -1,4 +1,4 @@
-"""Calls the routes that release fa69a03d added, and leaves something of each kind stored."""
+"""Calls the routes that release 1.0.0 added, and leaves something of each kind stored."""
 
 import json
 import re

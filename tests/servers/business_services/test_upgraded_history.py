@@ -1,6 +1,6 @@
-"""A period that release fa69a03d has closed keeps its figures.
+"""A period that release 1.0.0 has closed keeps its figures.
 
-That release wrote ``history_of_fa69a03d.json``: its collections after midnight, and its report of the day before.
+That release wrote ``history_of_1.0.0.json``: its collections after midnight, and its report of the day before.
 The day has an outage, a dead host, a window, a pause of the engine and a correction.
 """
 
@@ -9,7 +9,7 @@ from pathlib import Path
 
 from canopsis.store.business_services import journal
 
-STORED = json.loads(Path(__file__).with_name("history_of_fa69a03d.json").read_text())
+STORED = json.loads(Path(__file__).with_name("history_of_1.0.0.json").read_text())
 
 
 def test_a_closed_period_of_an_earlier_release_keeps_its_figures(shop):

@@ -206,7 +206,7 @@ def describe_python(checkout: Path) -> Interface:
     return interface
 
 
-RELEASE_WITH_PUBLIC_STORE = "5e6e166"
+RELEASE_WITH_PUBLIC_STORE = "schema-10"
 """Its manual offered engines every function of canopsis/store, and TrialRoute."""
 
 

@@ -1,9 +1,9 @@
 """Snapshots of the public interface: their format, their comparison, and the script that takes them.
 
-    python tests/unit/public_interface/interface_snapshot.py COMMIT...
+    python tests/unit/public_interface/interface_snapshot.py RELEASE...
 
-This writes ``releases/COMMIT.txt`` and ``releases/behaviour/COMMIT.txt`` from the git history. Run it for each new
-release. Without a commit it takes the existing snapshots again, which is needed after a change to what they describe.
+This writes ``releases/RELEASE.txt`` and ``releases/behaviour/RELEASE.txt`` from the git history. Add each new release
+to ``COMMITS``, and run it. Without a release it takes all snapshots again, as needed when what they describe changes.
 
 A snapshot has one line for each subject, with its members: ``schema Ticket: author number url``. A member that starts
 with ``!`` is something that the caller must pass.
@@ -24,11 +24,19 @@ Interface = dict[str, set[str]]
 REQUIRED = "!"
 _DESCRIBE_WORKING_DIRECTORY = "--describe"
 _DESCRIBE_BEHAVIOUR = "--describe-behaviour"
-_BEFORE_1_0_0 = ("82a1854", "7970308", "5e6e166")
+
+COMMITS = {
+    "schema-1": "82a1854",
+    "schema-6": "7970308",
+    "schema-10": "5e6e166",
+    "1.0.0": "fa69a03d",
+    "1.1.0": "e276c288",
+}
+"""The commit of each release. Those before 1.0.0 have no number, and are named after their database version."""
 
 
 def describe(checkout: Path, release: str = "") -> Interface:
-    """Return the interface of the checkout that ``canopsis`` is imported from. ``release`` is its commit, if any."""
+    """Return the interface of the checkout that ``canopsis`` is imported from. ``release`` is its name, if any."""
     from tests.unit.public_interface.interface_parts import (  # noqa: PLC0415
         RELEASE_WITH_PUBLIC_STORE,
         describe_commands,
@@ -80,19 +88,20 @@ def _is_relaxed(member: str, members_today: set[str]) -> bool:
     return member.startswith(REQUIRED) or takes_any_value
 
 
-def take_snapshot(commit: str, option: str, folder: Path) -> None:
-    """Describe ``commit`` in a process of its own, which imports that commit's code."""
+def take_snapshot(release: str, option: str, folder: Path) -> None:
+    """Describe ``release`` in a process of its own, which imports that release's code."""
+    commit = COMMITS[release]
     with tempfile.TemporaryDirectory() as checkout:
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
         subprocess.run(["tar", "-x", "--anchored", "--exclude=tests", "-C", checkout], input=archive.stdout, check=True)
         described = subprocess.run(
-            [sys.executable, Path(__file__).resolve(), option, commit],
+            [sys.executable, Path(__file__).resolve(), option, release],
             cwd=checkout,
             env=os.environ | {"PYTHONPATH": f"{checkout}:{REPOSITORY}"},
             check=True,
             stdout=subprocess.PIPE,
         )
-    (folder / f"{commit}.txt").write_bytes(described.stdout)
+    (folder / f"{release}.txt").write_bytes(described.stdout)
 
 
 if __name__ == "__main__":
@@ -103,7 +112,7 @@ if __name__ == "__main__":
         vars(import_module("canopsis.errors")).setdefault("WriteConflict", AssertionError)
         sys.stdout.write(to_text(describe_behaviour()))
     else:
-        for release in sys.argv[1:] or sorted(path.stem for path in RELEASES.glob("*.txt")):
+        for release in sys.argv[1:] or COMMITS:
             take_snapshot(release, _DESCRIBE_WORKING_DIRECTORY, RELEASES)
-            if release not in _BEFORE_1_0_0:
+            if not release.startswith("schema-"):
                 take_snapshot(release, _DESCRIBE_BEHAVIOUR, RELEASES / "behaviour")

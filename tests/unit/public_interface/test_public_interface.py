@@ -45,7 +45,7 @@ def test_public_interface_of_every_release_is_preserved(release, current):
 @pytest.mark.parametrize("snapshot", sorted(RELEASES.glob("behaviour/*.txt")), ids=lambda path: path.stem)
 def test_subscribers_get_the_same_alerts_and_roles_keep_the_same_rights(snapshot):
     released = from_text(snapshot.read_text())
-    is_1_0_0 = snapshot.stem == "fa69a03d"
+    is_1_0_0 = snapshot.stem == "1.0.0"
     for subject, members in released.items():
         if is_1_0_0 and subject.split()[-1].startswith(OPENED_TO_TEAMS_IN_1_1_0):
             members.discard("scope:denied")
