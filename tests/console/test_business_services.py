@@ -1,4 +1,4 @@
-"""Business services, SLA, status pages and computed metrics in the console and in commands. The tests run in order."""
+"""Business services, SLA, status pages and computed metrics in the console and in commands."""
 
 import csv
 import json
@@ -60,7 +60,9 @@ def stored(site, service_id):
     return site.db.rules.find_one({"kind": "business-service", "id": service_id})["rule"]
 
 
-def test_a_new_user_defines_a_business_service_from_a_web_server_quorum_and_a_database(visitor, site):
+@pytest.fixture(scope="module")
+def shop(visitor):
+    """Define a business service in the form, as a new user would."""
     dialog = visitor.page.get_by_role("dialog")
     visitor.open("screen=business-services")
     press(visitor, "New")
@@ -79,12 +81,18 @@ def test_a_new_user_defines_a_business_service_from_a_web_server_quorum_and_a_da
     visitor.take_picture("business-service-form")
     submit(visitor)
 
+
+@pytest.mark.usefixtures("shop")
+def test_a_new_user_defines_a_business_service_from_a_web_server_quorum_and_a_database(visitor, site):
+    visitor.open("screen=business-services")
     expect(tile(visitor, "Shop")).to_contain_text("2 of 2 members OK")
     assert stored(site, "shop")["sla"] == {"target": 99.9, "hours": ["Mon-Fri 08:00-18:00"], "timezone": "Europe/Paris"}
 
 
+@pytest.mark.usefixtures("shop")
 def test_a_what_if_analysis_shows_that_losing_one_web_server_only_reduces_redundancy(visitor, site, canopsis):
     eventually(lambda: site.db.entities.count_documents({"business_services": "shop", "name": "http"}) == 3)
+    visitor.open("screen=business-services")
     press(visitor, "What if a host fails?")
     visitor.page.get_by_role("dialog").get_by_label("Host").fill("web1")
     visitor.press("Enter")
@@ -95,6 +103,7 @@ def test_a_what_if_analysis_shows_that_losing_one_web_server_only_reduces_redund
     assert canopsis("business-services", "what-if", "db1")[1].splitlines()[1].split() == ["shop", "ok", "critical"]
 
 
+@pytest.mark.usefixtures("shop")
 def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visitor, site, canopsis):
     members = visitor.page.get_by_role("region", name="Members")
     site.send(*(check(host, 2, "http", output="502 <b>Bad</b> Gateway") for host in ("web1", "web2")))
@@ -118,7 +127,7 @@ def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visit
 
     visitor.open("")
     expect(visitor.page.get_by_text("affects Shop, Web servers")).to_be_visible()
-    visitor.open("fold=false")
+    visitor.open("fold=false&state=2")
     expect(visitor.page.get_by_text("Shop is down because of Web servers.")).to_be_visible()
     expect(visitor.page.locator(".facets")).to_contain_text(re.compile("Business services.*Web servers", re.DOTALL))
 
@@ -132,8 +141,7 @@ def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visit
     press(visitor, "Now")
     expect(members).to_contain_text("2 of 2 members OK")
 
-
-def test_the_list_nests_members_and_its_history_leads_to_the_tree_of_an_outage(visitor, canopsis):
+    # The list nests the members, and its history leads to the same tree.
     page = visitor.page
     visitor.open("screen=business-services")
     expect(page.get_by_role("listitem", level=2).get_by_role("heading")).to_have_text(["Web servers"])
@@ -157,6 +165,7 @@ def test_the_tree_lists_shared_members_and_cycles_once_and_the_most_urgent_branc
     assert visitor.page.evaluate(script, services) == ["shop", "-db", "mail", "wiki", "ping", "-pong"]
 
 
+@pytest.mark.usefixtures("shop")
 def test_saving_the_form_keeps_every_field_and_a_cycle_is_explained(visitor, site):
     members = [
         {"entity": "db1", "weight": 3, "states": {"warning": "ok"}, "when_missing": "ok"},
@@ -180,6 +189,9 @@ def test_saving_the_form_keeps_every_field_and_a_cycle_is_explained(visitor, sit
     press(visitor, "Edit")
     dialog.get_by_role("combobox", name="Business service").select_option(label="Company")
     expect(dialog.get_by_role("alert")).to_contain_text("would create the cycle shop > company > shop")
+    visitor.press("Escape")
+    assert site.web.call("DELETE", f"{PATH}/company").status == 200
+    eventually(lambda: not site.db.entities.count_documents({"business_services": "company"}))
 
 
 def test_an_icinga_business_process_file_can_be_previewed_and_imported(visitor, site, canopsis, tmp_path):
@@ -211,12 +223,13 @@ def test_a_refused_business_service_does_not_stop_the_import_of_the_others(visit
     expect(tile(visitor, "scan")).to_be_visible()
 
 
-def generate_closed_month(site, count):
+@pytest.fixture(scope="module")
+def closed_month(site):
     """Store random histories for business services that existed only in CLOSED_MONTH."""
     chance = random.Random(49)
     start = int(datetime.fromisoformat(f"{CLOSED_MONTH}-01T00:00Z").timestamp())
     healths = [*(Health(state=state) for state in (0, 0, 2, 3)), Health(state=0, maintenance=True, excused=True)]
-    for name in (f"past{number}" for number in range(count)):
+    for name in (f"past{number}" for number in range(12)):
         sla = Sla(target=chance.choice([50, 99.9]), hours=chance.choice([[], ["Mon-Fri 08:00-18:00"]]))
         versions = [Version(since=start + days * 86_400, name=name, sla=sla, deleted=days > 0) for days in (0, 27)]
         changes = [(start, healths[0])] + [
@@ -229,8 +242,8 @@ def generate_closed_month(site, count):
         write.apply(site.db, writes)
 
 
+@pytest.mark.usefixtures("closed_month")
 def test_sla_figures_in_the_console_the_export_and_the_cli_match_the_api(visitor, site, canopsis):
-    generate_closed_month(site, 12)
     figures = site.web.get(f"/api/v1/sla?period={CLOSED_MONTH}").json["data"]
     assert (len(figures), {figure["met"] for figure in figures}) == (12, {True, False})
     visitor.open(f"screen=sla&period={CLOSED_MONTH}")
@@ -248,6 +261,7 @@ def test_sla_figures_in_the_console_the_export_and_the_cli_match_the_api(visitor
         assert [int(row[f"{label} (s)"]) for label in CATEGORIES.values()] == [sla["seconds"][x] for x in CATEGORIES]
 
 
+@pytest.mark.usefixtures("closed_month")
 def test_proposed_corrections_are_accepted_or_dismissed_in_the_console_and_by_command(visitor, site, canopsis):
     start = int(datetime.fromisoformat(f"{CLOSED_MONTH}-02T10:00Z").timestamp())
     late = Proposal(start=start, stop=start + 600, counts_as="down", recorded_as="up", output="db1 is critical.")
@@ -269,6 +283,7 @@ def test_proposed_corrections_are_accepted_or_dismissed_in_the_console_and_by_co
     assert not any(report["proposals"] for report in reports)
 
 
+@pytest.mark.usefixtures("closed_month")
 def test_a_period_without_service_hours_says_so_instead_of_no_data(visitor, canopsis):
     sunday = f"{CLOSED_MONTH}-07"
     visitor.open(f"screen=sla&period={sunday}")
@@ -276,6 +291,7 @@ def test_a_period_without_service_hours_says_so_instead_of_no_data(visitor, cano
     assert "outside hours" in canopsis("sla", "list", "--period", sunday)[1]
 
 
+@pytest.mark.usefixtures("closed_month")
 def test_correcting_an_outage_of_a_closed_month_revises_its_sla_report(visitor, site, canopsis):
     drawer = visitor.page.get_by_role("complementary", name="Details")
     [first] = site.web.get(f"{PATH}/past0/sla?period={CLOSED_MONTH}").json["data"]
@@ -295,6 +311,7 @@ def test_correcting_an_outage_of_a_closed_month_revises_its_sla_report(visitor, 
     assert (printed.count("outage: "), "by some-admin: planned, CHG-412" in printed) == (first["outage_count"], True)
 
 
+@pytest.mark.usefixtures("shop")
 def test_a_status_page_is_shared_by_link_and_shows_incident_updates(browser, visitor, site, canopsis):
     dialog = visitor.page.get_by_role("dialog")
     visitor.open("screen=status-pages")

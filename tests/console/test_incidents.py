@@ -1,4 +1,4 @@
-"""A major incident on a phone, from the page to the subscriber's mail, and from a shell. The tests run in order."""
+"""A major incident on a phone, from the page to the subscriber's mail, and from a shell."""
 
 import re
 import shlex
@@ -52,7 +52,13 @@ def inbox(site):
     smtp.stop()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(autouse=True)
+def no_incidents(site, canopsis):
+    while site.web.get("/api/v1/incidents").json["total"]:
+        assert canopsis("incidents", "delete", "last")[0] == 0
+
+
+@pytest.fixture
 def phone(browser, site):
     with visiting(browser, site, **PHONE) as found:
         yield found
@@ -70,7 +76,14 @@ def body_of(mail, subtype):
     return mail.get_body((subtype,)).get_content()
 
 
-def test_a_page_leads_to_an_update_in_a_subscribers_mailbox(phone, inbox):
+def test_a_page_leads_to_an_incident_that_is_published_reviewed_and_resolved(browser, site, phone, inbox):
+    declare_and_publish_from_page(phone, inbox)
+    assign_role_and_add_note(phone, inbox)
+    edit_and_review_in_french(browser, site, phone)
+    resolve_without_publishing_private_details(phone, inbox)
+
+
+def declare_and_publish_from_page(phone, inbox):
     page, dialog, taps = phone.page, phone.page.get_by_role("dialog"), []
 
     def tap(target, text=""):
@@ -104,11 +117,12 @@ def test_a_page_leads_to_an_update_in_a_subscribers_mailbox(phone, inbox):
     assert "Online store" in body_of(mail, "plain")
 
 
-def test_a_role_is_paged_and_the_timeline_shows_it_beside_a_note(phone, inbox):
+def assign_role_and_add_note(phone, inbox):
     page, dialog = phone.page, phone.page.get_by_role("dialog")
     page.get_by_role("button", name="Assign: Communicator").tap()
     dialog.get_by_label("Person").select_option(label="Bob Stone")
     dialog.get_by_role("button", name="Assign").tap()
+    expect(dialog).to_have_count(0)
     await_mail(inbox, "bob@example.org", "Bob Stone is now the communicator")
     page.get_by_label("Private note").fill("The <b>logs</b> filled the disk")
     page.get_by_role("button", name="Add", exact=True).tap()
@@ -119,7 +133,7 @@ def test_a_role_is_paged_and_the_timeline_shows_it_beside_a_note(phone, inbox):
     assert phone.accessibility_violations() == []
 
 
-def test_the_overview_leads_to_the_incident_which_is_edited_and_reviewed_in_french(browser, site, phone):
+def edit_and_review_in_french(browser, site, phone):
     session = phone.page.context.storage_state()
     with visiting(browser, site, storage_state=session, locale="fr-FR", color_scheme="dark") as visitor:
         page, dialog = visitor.page, visitor.page.get_by_role("dialog")
@@ -144,7 +158,7 @@ def test_the_overview_leads_to_the_incident_which_is_edited_and_reviewed_in_fren
     assert "Début corrigé" not in review
 
 
-def test_resolving_warns_of_the_status_page_and_the_last_mail_has_nothing_private(phone, inbox):
+def resolve_without_publishing_private_details(phone, inbox):
     page, dialog = phone.page, phone.page.get_by_role("dialog")
     page.get_by_role("button", name="Resolve").tap()
     expect(dialog).to_contain_text("Acme status will still show it as ongoing")
@@ -169,7 +183,7 @@ def test_resolving_warns_of_the_status_page_and_the_last_mail_has_nothing_privat
 
 def test_an_incident_is_declared_from_nothing_and_an_alarm_joins_it(phone, canopsis):
     page, dialog = phone.page, phone.page.get_by_role("dialog")
-    phone.open("screen=incidents")
+    phone.log_in("some-operator", query="screen=incidents")
     page.get_by_role("button", name="Declare a major incident").tap()
     dialog.get_by_label("Title").fill("Wrong prices")
     dialog.get_by_role("button", name="Add a business service").tap()
@@ -197,6 +211,9 @@ def test_the_commands_of_the_manual_run_as_printed(canopsis):
 
 
 def test_the_command_reopens_changes_and_deletes_an_incident(canopsis):
+    for line in ("declare db01/disk --title 'The order database is full'", "resolve open"):
+        code, printed = canopsis("incidents", *shlex.split(line))
+        assert code == 0, printed
     assert "there is no open major incident" in canopsis("incidents", "show", "open")[1]
     for line in ("edit last --phase monitoring", "remove-alarm open db01/disk", "add-alarm open db01/disk"):
         assert canopsis("incidents", *line.split())[0] == 0

@@ -1,4 +1,4 @@
-"""Runbooks in the console and in commands, with the real runner and a playbook. The tests run in order."""
+"""Runbooks in the console and in commands, with the real runner and a playbook."""
 
 import json
 import re
@@ -70,6 +70,13 @@ def visitor(browser, site):
         yield found
 
 
+@pytest.fixture
+def runbook_of_manual(canopsis, tmp_path):
+    (tmp_path / "web-down.yml").write_text(RUNBOOK)
+    code, printed = canopsis("config", "apply", str(tmp_path / "web-down.yml"))
+    assert code == 0, printed
+
+
 def press(visitor, *names):
     for name in names:
         visitor.page.get_by_role("button", name=name, exact=True).last.click()
@@ -91,14 +98,16 @@ def test_the_manual_works_as_printed(site, canopsis, tmp_path, monkeypatch):
             code, printed = canopsis(*line.split()[1:])
             assert code == 0, printed
             output += printed
-    for text in ("https://logs.example.org/web1", "1. [x]", "restarting nginx", "web-down  armed"):
+    for text in ("https://logs.example.org/web1", "1. [x]", "restarting nginx"):
         assert text in output
+    assert re.search("web-down +armed", output)
     assert canopsis("runbooks", "start", alarm, "web-down", "3")[0] == 1
-    [run] = json.loads(canopsis("runbooks", "runs", "--json")[1])
+    [run] = [run for run in json.loads(canopsis("runbooks", "runs", "--json")[1]) if run["host"] == "web1"]
     assert "restarting nginx" in canopsis("runbooks", "output", run["_id"])[1]
     assert canopsis("runbooks", "cancel", run["_id"]) == (0, "The run is cancelled.\n")
 
 
+@pytest.mark.usefixtures("runbook_of_manual")
 def test_a_job_is_requested_approved_on_a_phone_watched_and_cancelled(browser, site, visitor):
     visitor.open("screen=jobs&item=restart-nginx")
     press(visitor, "Edit")
@@ -147,8 +156,8 @@ def test_json_in_the_output_of_a_job_is_shown_as_lines(visitor, output, expected
     assert visitor.page.evaluate(script, output) == expected
 
 
-def test_a_runbook_from_the_form_is_automatic_only_if_asked_and_armed_only_by_its_button(site, visitor, canopsis):
-    site.api.data("PATCH", "/api/v1/jobs/restart-nginx", b'{"approval": false}')
+@pytest.mark.usefixtures("runbook_of_manual")
+def test_a_runbook_from_the_form_is_automatic_only_if_asked_and_armed_only_by_its_button(visitor, canopsis):
     dialog, row = visitor.page.get_by_role("dialog"), visitor.page.get_by_role("row").filter(has_text="disk-full")
     visitor.open("screen=runbooks")
     press(visitor, "New")

@@ -1,4 +1,4 @@
-"""A status page in the browsers of its administrator and its readers. The tests run in order."""
+"""A status page in the browsers of its administrator and its readers."""
 
 import json
 import re
@@ -15,6 +15,7 @@ from tests.console.test_holidays import choose_file
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
+SERVICES = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
 LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" width="90" height="30"><circle cx="45" cy="15" r="15"/></svg>'
 
 
@@ -22,11 +23,8 @@ LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" width="90" height="30"><circle 
 def site(tmp_path_factory, server_pool):
     with running(tmp_path_factory.mktemp("status_page"), server_pool, WITH_SENDER) as found:
         found.send(check("db1", 0, "postgres"))
-        services = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
-        for service in services:
+        for service in SERVICES:
             save(found, f"business-services/{service['business_service']}", members=[{"entity": "db1/postgres"}])
-        public_url = found.url.removesuffix("/console")
-        save(found, "status-pages/customers", title="Acme", access="public", services=services, public_url=public_url)
         yield found
 
 
@@ -44,7 +42,20 @@ def save(site, path, **fields):
     site.api.data("PUT", f"/api/v1/{path}", json.dumps(fields).encode())
 
 
-def address_of(site, page_id="customers"):
+def save_page(site, page_id, **fields):
+    public_url = site.url.removesuffix("/console")
+    save(
+        site,
+        f"status-pages/{page_id}",
+        title="Acme",
+        access="public",
+        services=SERVICES,
+        public_url=public_url,
+        **fields,
+    )
+
+
+def address_of(site, page_id):
     return site.url.replace("/console", f"/status-page/{page_id}")
 
 
@@ -62,6 +73,7 @@ def follow_link(reader, inbox, label):
 
 
 def test_a_reader_subscribes_receives_an_update_and_unsubscribes(browser, site, inbox):
+    save_page(site, "customers")
     with visiting(browser, site) as admin, visiting(browser, site, **PHONE) as reader:
         dialog = admin.page.get_by_role("dialog")
         admin.log_in(query="screen=status-pages&item=customers")
@@ -74,7 +86,7 @@ def test_a_reader_subscribes_receives_an_update_and_unsubscribes(browser, site, 
         press(admin, "Save")
         expect(dialog).to_have_count(0)
 
-        reader.page.goto(address_of(site))
+        reader.page.goto(address_of(site, "customers"))
         assert reader.page.locator("header img").evaluate("image => image.naturalWidth") == 90
         reader.page.get_by_role("link", name="Subscribe to updates").click()
         reader.page.get_by_label("Email address").fill("bob@example.org")
@@ -106,9 +118,12 @@ def test_a_reader_subscribes_receives_an_update_and_unsubscribes(browser, site, 
         admin.take_picture("status-page-subscribers")
 
 
-def test_commands_manage_subscribers_and_name_affected_services(canopsis):
+@pytest.mark.usefixtures("inbox")
+def test_commands_manage_subscribers_and_name_affected_services(site, canopsis):
+    save_page(site, "staff", subscriptions=True)
+
     def run(verb, *arguments):
-        code, printed, *_ = canopsis("status-pages", verb, "customers", *arguments)
+        code, printed, *_ = canopsis("status-pages", verb, "staff", *arguments)
         assert code == 0
         return printed
 
@@ -128,13 +143,15 @@ def test_commands_manage_subscribers_and_name_affected_services(canopsis):
     assert [service["business_service"] for service in services] == ["wiki", "shop"]
 
 
+@pytest.mark.usefixtures("inbox")
 def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, canopsis, tmp_path):
+    save_page(site, "imported", subscriptions=True)
     file = tmp_path / "list.csv"
     file.write_text("email,services\ncy@example.org,Store\nnobody,\n")
-    code, printed, *_ = canopsis("status-pages", "import-subscribers", "customers", str(file))
+    code, printed, *_ = canopsis("status-pages", "import-subscribers", "imported", str(file))
     assert (code, "line 3 is left out" in printed) == (1, True)
     with visiting(browser, site) as admin:
-        admin.log_in(query="screen=status-pages&item=customers")
+        admin.log_in(query="screen=status-pages&item=imported")
         choose_file(admin.page, admin.page, file.read_text() + "di@example.org,\n")
         dialog = admin.page.get_by_role("dialog")
         expect(dialog.get_by_role("heading", level=3)).to_have_text(["Skipped rows (1)", "Added (1)", "Unchanged (1)"])
@@ -144,11 +161,14 @@ def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, 
 
 
 @pytest.mark.parametrize(("action", "device"), [("hover", {}), ("focus", {"color_scheme": "dark"}), ("tap", PHONE)])
-def test_a_bar_shows_what_happened_on_its_day(browser, site, action, device):
+def test_a_bar_shows_what_happened_on_its_day(browser, site, canopsis, action, device):
+    save_page(site, action)
+    incident = ("--title", "Cards are declined", "--service", "shop=outage", "We know.")
+    assert canopsis("status-pages", "publish", action, *incident)[0] == 0
     with visiting(browser, site, **device) as reader:
         # Each web process has its own copy of the page for a few seconds, so keep the response that is new enough.
-        eventually(lambda: "Cards are declined" in reader.page.goto(address_of(site)).text())
         bar = reader.page.locator(".bars > .outage").last
+        eventually(lambda: reader.page.goto(address_of(site, action)).ok and bar.count())
         expect(bar.get_by_text("Cards are declined")).to_be_hidden()
         getattr(bar, action)()
         expect(bar.get_by_text("Cards are declined")).to_be_visible()
@@ -157,8 +177,7 @@ def test_a_bar_shows_what_happened_on_its_day(browser, site, action, device):
 
 
 def test_removing_a_service_from_an_update_shows_only_that_one_as_operational(browser, site, canopsis):
-    services = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
-    save(site, "status-pages/partners", title="Partners", access="public", services=services)
+    save_page(site, "partners")
     states = ("--service", "shop=outage", "--service", "wiki=degraded")
     assert canopsis("status-pages", "publish", "partners", "--title", "Errors", *states, "We know.")[0] == 0
     with visiting(browser, site) as admin:

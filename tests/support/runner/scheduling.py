@@ -1,5 +1,7 @@
 """Which tests share a process, and in which order the processes take them."""
 
+import os
+import random
 from collections import Counter
 from functools import cache
 
@@ -37,6 +39,8 @@ class Groups:
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, items):
         """Start with the longest groups, so that no process is left working alone at the end."""
+        if seed := os.environ.get("CANOPSIS_TEST_SHUFFLE"):
+            _shuffle_console_tests(items, seed)
         seconds = Counter()
         for nodeid, expected in durations.estimate([item.nodeid for item in items], durations.load_recorded()).items():
             seconds[self.group_of(nodeid)] += expected
@@ -54,6 +58,18 @@ class _GroupScheduling(LoadScopeScheduling):
 
     def _split_scope(self, nodeid):
         return self._group_of(nodeid)
+
+
+def _shuffle_console_tests(items, seed):
+    """Shuffle the console's files, and the tests within each. The scenes of the story keep their order."""
+
+    def place_of(item):
+        file = item.nodeid.partition("::")[0]
+        if not file.startswith("tests/console/test_"):
+            return ()
+        return tuple(random.Random(seed + name).random() for name in (file, item.nodeid))
+
+    items.sort(key=place_of)
 
 
 @cache
