@@ -97,6 +97,9 @@ class Broker(RabbitMQ):
         ]
         Path(environment["RABBITMQ_CONFIG_FILE"]).write_text("\n".join(lines) + "\n")
         environment["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] += f" -setcookie own -kernel net_ticktime {FAILOVER_SECONDS}"
+        tcp_user_timeout = f"[{{raw,6,18,<<{FAILOVER_SECONDS * 2000 // 3}:32/native>>}}]"
+        for side in ("listen", "connect"):
+            environment["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] += f" inet_dist_{side}_options {tcp_user_timeout}"
         return environment | {
             "RABBITMQ_NODENAME": f"rabbit@{self.address}",
             "RABBITMQ_USE_LONGNAME": "true",
