@@ -426,11 +426,19 @@ class _Session:
         self._consumer.close()
 
     def _pass_storm(self, find_urgent: FindUrgent) -> None:
+        """Read ahead, unless a waiting message may have crashed this instance before."""
+        self._consumer.receive()
+        waiting = list(self._consumer.buffered)
+        if any(map(is_suspect, waiting)):
+            self._try_suspects_together(lambda: self._handle_urgent(waiting, find_urgent))
+        else:
+            self._handle_urgent(waiting, find_urgent)
+
+    def _handle_urgent(self, waiting: Sequence[Delivery], find_urgent: FindUrgent) -> None:
         """Process the urgent events among the waiting messages. If that fails, they keep their place."""
         runner, consumer = self._runner, self._consumer
-        consumer.receive()
         try:
-            splits = self._read_ahead.split(consumer.buffered, find_urgent)
+            splits = self._read_ahead.split(waiting, find_urgent)
             batches = runner.handle([split.urgent for split in splits], self._outbox, self._alive) if splits else []
         except Fenced as error:
             runner.fenced(error)
@@ -482,18 +490,21 @@ class _Session:
 
     def _batch(self, deliveries: Sequence[Delivery]) -> None:
         # A failover makes all waiting messages suspect, and isolating each would delay them by minutes.
-        if sum(map(is_suspect, deliveries)) > 1:
-            crashes = self._runner.mark_suspect(self._lease.instance.id, self._alive)
-            if crashes == 0:
-                try:
-                    self._handle(deliveries)
-                finally:
-                    self._runner.unmark_suspect(self._lease.instance.id)
-            if not crashes:
-                return
+        if sum(map(is_suspect, deliveries)) > 1 and self._try_suspects_together(lambda: self._handle(deliveries)):
+            return
         for group in groups(deliveries):
             if not (self._handle_suspect(group[0]) if is_suspect(group[0]) else self._handle(group)):
                 return
+
+    def _try_suspects_together(self, handle: Callable[[], object]) -> bool:
+        """Call ``handle`` under a crash marker. Returns False, without the call, if an earlier try left its marker."""
+        crashes = self._runner.mark_suspect(self._lease.instance.id, self._alive)
+        if crashes == 0:
+            try:
+                handle()
+            finally:
+                self._runner.unmark_suspect(self._lease.instance.id)
+        return not crashes
 
     def _handle_suspect(self, delivery: Delivery) -> bool:
         """Process a suspected poison message alone, or dead-letter it if it has crashed too many processes."""

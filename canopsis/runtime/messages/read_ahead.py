@@ -44,8 +44,7 @@ class ReadAhead:
         splits: list[SplitMessage] = []
         urgent_count = 0
         for message in (message for message in waiting if message not in self._entities):
-            # A redelivered message may have crashed a process, so only the normal path handles it.
-            if message.redelivered or urgent_count >= MAX_URGENT_EVENTS:
+            if urgent_count >= MAX_URGENT_EVENTS:
                 break
             try:
                 events = decode_batch(message.body)

@@ -7,10 +7,14 @@ from dataclasses import replace
 import pytest
 
 from canopsis.engines.chain import default_chain
+from canopsis.runtime.messages.poison_messages import SUSPECT_REDELIVERIES
 from canopsis.store import alarms, migrations
 from canopsis.store.backup import dump, load
 from canopsis.store.history import event_log
 from canopsis.store.mongo import client, statistics
+from canopsis.transport.connection import connect
+from canopsis.transport.consumer import Consumer
+from canopsis.transport.topology import queue_name
 from tests.servers.backup.test_database import content
 from tests.servers.chain.conftest import Site, empty_queues
 from tests.servers.chain.feeding import Feed, check
@@ -71,14 +75,35 @@ def test_a_worker_that_is_killed_in_a_backlog_applies_each_event_once(site):
     assert_applied_once(site, event_ids, 6)
 
 
-def test_another_problem_passes_a_storm_and_is_applied_once_if_the_worker_dies(site):
+def read_without_acknowledging(site, event_id):
+    """Receive the worker's messages up to an event, and return them to the broker as a failing worker does."""
+    with closing(connect(site.broker.settings(), "failing worker")) as connection:
+        consumer = Consumer(connection)
+        for partition in range(site.chain.settings.partitions):
+            consumer.add(queue_name("event_filter", partition))
+        eventually(lambda: any(event_id.encode() in message.body for message in consumer.gather()), 120)
+
+
+@pytest.mark.parametrize("redeliveries", [pytest.param(0, marks=pytest.mark.long), SUSPECT_REDELIVERIES])
+def test_another_problem_passes_a_storm_and_is_applied_once_if_the_worker_dies(site, redeliveries):
     hosts = [check(f"host{host}", 0, parents=["switch"]) for host in range(HOSTS)]
     site.start()
     with closing(Feed(site.broker.settings())) as feed:
         feed.events([*hosts, check("switch", 2)], size=200)
         site.await_count(HOSTS + 1, connector="test")
-        storm = [check(f"host{host}", 2, resource=f"check{number}") for number in range(10) for host in range(HOSTS)]
-        feed.events([*storm, *(check("far", state, resource="disk") for state in (1, 2))], size=500)
+        site.chain.processes["worker"].stop()
+        # The worker recognises the storm only after its first read. Long outputs make that a small part of it.
+        storm = [
+            check(f"host{host}", 2, resource=f"check{number}", output="no route " * 100)
+            for number in range(6)
+            for host in range(HOSTS)
+        ]
+        problem = [check("far", state, resource="disk", event_id=f"far-{state}") for state in (1, 2)]
+        feed.events([*storm, *problem], size=500)
+    eventually(lambda: site.counters()["cleaner_events"]["in"] > HOSTS + len(storm), 120)
+    for _ in range(redeliveries):
+        read_without_acknowledging(site, "far-2")
+    site.chain.add("worker")
     eventually(lambda: site.db.alarms.find_one({"component": "far", "state": 2}), 120)
     site.chain.processes["worker"].kill()
     assert site.db.alarms.count_documents({}) < len(storm) * 0.75

@@ -1,7 +1,6 @@
 """Urgent events pass other entities' events, and never those of their own entity."""
 
 import msgspec
-import pytest
 
 from canopsis.core.decoding.envelope import decode_batch
 from canopsis.runtime.messages.read_ahead import ReadAhead
@@ -53,8 +52,6 @@ def test_an_urgent_event_whose_processing_failed_keeps_its_place():
     assert ids(waiting) == ["x1-urgent", "x2-urgent"]
 
 
-@pytest.mark.parametrize(("field", "value"), [("redelivered", True), ("body", b"[{")])
-def test_nothing_passes_a_redelivered_or_unreadable_message(field, value):
-    waiting = [message("x1-urgent"), message("x2-urgent")]
-    setattr(waiting[0], field, value)
+def test_nothing_passes_an_unreadable_message():
+    waiting = [delivery("queue", b"[{"), message("x2-urgent")]
     assert pass_storm(ReadAhead(), waiting) == []
