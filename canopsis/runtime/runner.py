@@ -79,6 +79,10 @@ class StoppingError(Exception):
     """The process was asked to stop while it waited for the database."""
 
 
+class LeaseLostError(TransportError):
+    """Ends the broker connection of an instance that cannot reach the database, so that another one gets its queues."""
+
+
 class Runner:
     """Consumes messages and runs the engines of one process until ``stop`` is set. Not thread-safe."""
 
@@ -124,6 +128,8 @@ class Runner:
                 break
             try:
                 _Session(self, connection, lease).work()
+            except LeaseLostError as error:
+                self._health.set_state(f"waiting for the database: {error}")
             except TransportError as error:
                 self._losses += 1
                 self._health.set_state(f"waiting for the broker: {error}")
@@ -133,6 +139,8 @@ class Runner:
                 self.partitions = frozenset()
                 self._fence.lose()
                 self._pipeline.forget(None)
+            while lease.is_lost() and not self._stop.is_set():
+                self._stop.wait(_IDLE_SECONDS)
 
     def close(self) -> None:
         """Shut down the write threads. Call this after ``run`` has returned."""
@@ -564,5 +572,8 @@ class _Session:
         return done
 
     def _alive(self) -> None:
+        """Keep the broker connection open during a wait for the database. Raises TransportError."""
+        if self._lease.is_lost():
+            raise LeaseLostError("the lease has expired, so the queues are left to the other instances")
         self._connection.serve()
         self._report_backlog()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import blake2b
@@ -66,6 +67,7 @@ class Lease:
         self._partitions = partitions
         self._facts = facts
         self.wanted: frozenset[int] = frozenset()
+        self._renewed_at = time.monotonic()
         self._changed = threading.Event()
         self._stop = threading.Event()
         self._begun = False
@@ -82,11 +84,16 @@ class Lease:
             leases.begin(self._db, instance.process, instance.host, instance.number)
             self._begun = True
         leases.announce(self._db, instance.process, instance.host, instance.number, self._facts())
+        self._renewed_at = time.monotonic()
         if self._partitions:
             alive = [other["_id"] for other in leases.instances(self._db, instance.lease_time, instance.process)]
             self.wanted = (
                 assigned_partitions(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
             )
+
+    def is_lost(self) -> bool:
+        """Return whether the lease has not been renewed for longer than an election in MongoDB explains."""
+        return self._thread.is_alive() and time.monotonic() - self._renewed_at > 2 * self.instance.lease_time
 
     def hurry(self) -> None:
         """Renew the lease immediately, to publish a change in this instance's state."""
@@ -121,7 +128,6 @@ class Lease:
                 self.announce()
                 leases.forget_dead(self._db, _FORGET_SECONDS)
             except StoreError as error:
-                # Keep the current partitions. If this write fails, all other writes fail too.
                 _LOG.debug("announcing: %s", error)
             self._changed.wait(ANNOUNCE_SECONDS)
             self._changed.clear()

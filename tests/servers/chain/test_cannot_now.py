@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import replace
 
 import pytest
+from pymongo import MongoClient
 
 from canopsis.errors import StoreError
 from canopsis.runtime.monitoring.health import Health
@@ -12,17 +14,24 @@ from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Insert, Upsert
-from tests.support.servers import MongoDB
+from tests.servers.chain.feeding import check
+from tests.support.servers import MongoDB, eventually
 
 KEY_NOT_FOUND, INTERRUPTED = 211, 11601
 """The error codes of an authenticated mongod just after startup, and of an interrupted operation."""
 
 
 @pytest.fixture(scope="module")
-def failing(tmp_path_factory):
-    """A database with fail points enabled."""
+def mongodb(tmp_path_factory):
+    """A server with fail points enabled."""
     server = MongoDB(tmp_path_factory.mktemp("failing"), parameters=("enableTestCommands=1",))
-    with server.running(), server.database("failing") as db:
+    with server.running():
+        yield server
+
+
+@pytest.fixture(scope="module")
+def failing(mongodb):
+    with mongodb.database("failing") as db:
         yield db
 
 
@@ -52,3 +61,28 @@ def test_a_transient_read_error_is_reported_as_temporarily_unavailable(failing):
         list(failing[alarms.COLLECTION].find())
     with store_errors("reading alarms"):
         assert list(failing[alarms.COLLECTION].find()) == []
+
+
+@pytest.mark.long
+def test_a_worker_that_reaches_only_the_broker_leaves_its_partitions_to_another(site, feed):
+    def cut_off(mode):
+        commands = ["ping", "find", "aggregate", "insert", "update", "findAndModify", "delete", "bulkWrite"]
+        data = {"failCommands": commands, "closeConnection": True, "appName": "cut-off"}
+        site.db.client.admin.command({"configureFailPoint": "failCommand", "mode": mode, "data": data})
+
+    def open_alarms(prefix):
+        feed.events([check(f"{prefix}{number}", 2) for number in range(40)])
+        eventually(lambda: site.db.alarms.count_documents({"component": {"$regex": f"^{prefix}"}}) == 40, 90)
+
+    site.chain.add("cleaner")
+    with MongoClient(*site.db.client.address, appname="cut-off", tz_aware=True) as own_client:
+        isolated = replace(site, db=own_client[site.db.name])
+        isolated.run_in_thread("worker")
+        open_alarms("before")
+        cut_off("alwaysOn")
+        other_worker = site.chain.add("worker")
+        open_alarms("during")
+        cut_off("off")
+        other_worker.stop()
+        open_alarms("after")
+        isolated.end()
