@@ -135,7 +135,7 @@ def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visit
     outage = site.web.get(f"{PATH}/shop").json["data"][0]["since"]
     eventually(lambda: time.time() > outage + 2)
     site.send(*(check(host, 0, "http") for host in ("web1", "web2")))
-    eventually(lambda: site.web.get(f"{PATH}?problems=true").json["total"] == 0)
+    eventually(lambda: site.web.get(f"{PATH}/shop").json["data"][0]["state"] == 0)
     visitor.open(f"screen=business-services&item=shop&at={outage}")
     expect(members).to_contain_text(re.compile("As it was on.*critical.*web2/http", re.DOTALL))
     press(visitor, "Now")

@@ -13,10 +13,10 @@ from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import PASSWORD
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("first_page"), server_pool, WITH_SENDER) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("first_page"), server_pool, WITH_SENDER) as empty_site:
+        yield empty_site
 
 
 @pytest.fixture

@@ -38,7 +38,9 @@ def gateway(site, tmp_path_factory):
 
 
 def states(site, connector):
-    return {x["resource"]: x["state"] for x in site.web.get(f"/api/v1/alarms?connector={connector}").json["data"]}
+    """Return the states of a connector's alarms, without those of the test that kills its own gateway."""
+    alarms = site.db.alarms.find({"connector": connector, "connector_name": {"$not": {"$regex": "^killed"}}})
+    return {alarm["resource"]: alarm["state"] for alarm in alarms}
 
 
 def test_link_up_clears_the_alarm_of_its_own_interface(site, gateway):

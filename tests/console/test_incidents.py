@@ -36,6 +36,7 @@ def inbox(site):
         {"kind": "notification-settings", "id": "default", "console_url": site.url},
         {"kind": "contact", "id": "some-operator", "name": "Ann Weber", "to": ["ann@example.org"]},
         {"kind": "contact", "id": "bob", "name": "Bob Stone", "to": ["bob@example.org"]},
+        {"kind": "contact", "id": "eve", "name": "Eve Moreau", "to": ["eve@example.org"]},
         {"kind": "notification-rule", "id": "db", "pattern": {"component": "db01"}, "to": ["contact:some-operator"]},
         {"kind": "business-service", "id": "shop", "name": "Shop", "members": [{"entity": "db01/disk"}]},
         {"kind": "status-page", "id": "customers", "title": "Acme status", "access": "public", "subscriptions": True}
@@ -120,14 +121,14 @@ def declare_and_publish_from_page(phone, inbox):
 def assign_role_and_add_note(phone, inbox):
     page, dialog = phone.page, phone.page.get_by_role("dialog")
     page.get_by_role("button", name="Assign: Communicator").tap()
-    dialog.get_by_label("Person").select_option(label="Bob Stone")
+    dialog.get_by_label("Person").select_option(label="Eve Moreau")
     dialog.get_by_role("button", name="Assign").tap()
     expect(dialog).to_have_count(0)
-    await_mail(inbox, "bob@example.org", "Bob Stone is now the communicator")
+    await_mail(inbox, "eve@example.org", "Eve Moreau is now the communicator")
     page.get_by_label("Private note").fill("The <b>logs</b> filled the disk")
     page.get_by_role("button", name="Add", exact=True).tap()
     expect(page.locator(".entry-note")).to_contain_text("The <b>logs</b> filled the disk")
-    expect(page.locator(".entry-sent", has_text="bob@example.org")).to_be_visible()
+    expect(page.locator(".entry-sent", has_text="eve@example.org")).to_be_visible()
     assert page.locator("main").evaluate("box => box.scrollWidth <= box.clientWidth")
     phone.take_picture("incident-phone")
     assert phone.accessibility_violations() == []
@@ -178,7 +179,7 @@ def resolve_without_publishing_private_details(phone, inbox):
 
     mail = await_mail(inbox, SUBSCRIBER, "All is well.")
     texts = [part.get_content() for part in mail.walk() if part.get_content_maintype() == "text"]
-    assert re.findall(r"\bdb01\b|filled|Disque|some-operator|Weber|Stone", " ".join([*mail.values(), *texts])) == []
+    assert re.findall(r"\bdb01\b|filled|Disque|some-operator|Weber|Moreau", " ".join([*mail.values(), *texts])) == []
 
 
 def test_an_incident_is_declared_from_nothing_and_an_alarm_joins_it(phone, canopsis):
