@@ -25,20 +25,20 @@ def listed() -> dict[str, Any]:
     environment = os.environ | {"ANSIBLE_CONFIG": str(HERE.parent / "ansible.cfg")}
     command = ["ansible-inventory", "-i", str(folder), "--list"]
     done = subprocess.run(command, env=environment, capture_output=True, check=True)
-    found: dict[str, Any] = json.loads(done.stdout)
-    return found
+    listing: dict[str, Any] = json.loads(done.stdout)
+    return listing
 
 
 def hostvars() -> dict[str, dict[str, Any]]:
     """Return the variables of each host."""
-    found: dict[str, dict[str, Any]] = listed()["_meta"]["hostvars"]
-    return found
+    hostvars: dict[str, dict[str, Any]] = listed()["_meta"]["hostvars"]
+    return hostvars
 
 
 def places() -> dict[str, Place]:
     """Return each host of the scenario below the group canopsis, by name."""
-    found = listed()
-    groups = {name: set(found.get(name, {}).get("hosts", [])) for name in found["canopsis"]["children"]}
+    listing = listed()
+    groups = {name: set(listing.get(name, {}).get("hosts", [])) for name in listing["canopsis"]["children"]}
     names = sorted(set().union(*groups.values()))
     return {name: Place(name, groups, hostvars()[name]) for name in names}
 
@@ -46,8 +46,8 @@ def places() -> dict[str, Place]:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Run each test that uses the ``place`` fixture once per host."""
     if "place" in metafunc.fixturenames:
-        found = places()
-        metafunc.parametrize("place", found.values(), ids=found)
+        by_name = places()
+        metafunc.parametrize("place", by_name.values(), ids=by_name)
 
 
 def login(variables: dict[str, Any]) -> Any:  # noqa: ANN401  testinfra's hosts have no type

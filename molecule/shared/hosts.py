@@ -200,11 +200,11 @@ def inventory_of(scenario: str) -> dict[str, Any]:
 
 def hosts_of(inventory: dict[str, Any]) -> dict[str, dict[str, Any]]:
     """Return the hosts below the group canopsis and those of the group spare, in their order, with their variables."""
-    found: dict[str, dict[str, Any]] = {}
+    by_name: dict[str, dict[str, Any]] = {}
     for group in [*inventory["canopsis"]["children"].values(), inventory.get("spare") or {}]:
         for name, variables in group.get("hosts", {}).items():
-            found.setdefault(name, {}).update(variables or {})
-    return found
+            by_name.setdefault(name, {}).update(variables or {})
+    return by_name
 
 
 def releases_of(inventory: dict[str, Any]) -> dict[str, str]:

@@ -25,11 +25,11 @@ HOSTS = 12
 @pytest.fixture(scope="package")
 def site(tmp_path_factory, server_pool):
     """A site with some alarms."""
-    with running(tmp_path_factory.mktemp("console"), server_pool) as found:
-        found.send(*(check(f"host{number:02}", 1 + number % 3, perf_data="/=95%;80;90") for number in range(HOSTS)))
-        found.send(*ordinary_day())
-        eventually(lambda: found.alarms() == HOSTS + len(SAMPLE_CHECKS))
-        yield found
+    with running(tmp_path_factory.mktemp("console"), server_pool) as site:
+        site.send(*(check(f"host{number:02}", 1 + number % 3, perf_data="/=95%;80;90") for number in range(HOSTS)))
+        site.send(*ordinary_day())
+        eventually(lambda: site.alarms() == HOSTS + len(SAMPLE_CHECKS))
+        yield site
 
 
 @pytest.fixture(scope="package")

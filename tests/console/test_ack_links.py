@@ -23,8 +23,8 @@ SETTINGS = "/api/v1/notification-settings/default"
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
     """A site of its own, because the shared one sends no notifications."""
-    with running(tmp_path_factory.mktemp("ack_links"), server_pool, WITH_SENDER) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("ack_links"), server_pool, WITH_SENDER) as site:
+        yield site
 
 
 @pytest.fixture(scope="module")

@@ -27,18 +27,18 @@ CATEGORIES = {"up": "Up", "down": "Down", "excused": "Excused", "no_data": "No d
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("business_services"), server_pool, WITH_SENDER) as found:
+    with running(tmp_path_factory.mktemp("business_services"), server_pool, WITH_SENDER) as site:
         servers = [check(f"web{number}", 0, "http", perf_data=f"time={number}s") for number in (1, 2, 3)]
-        found.send(*servers, check("db1", 0, "postgres"))
-        eventually(lambda: found.web.get("/api/v1/entities?type=resource&search=postgres").json["total"] == 1)
-        yield found
+        site.send(*servers, check("db1", 0, "postgres"))
+        eventually(lambda: site.web.get("/api/v1/entities?type=resource&search=postgres").json["total"] == 1)
+        yield site
 
 
 @pytest.fixture(scope="module")
 def visitor(browser, site):
-    with visiting(browser, site) as found:
-        found.log_in()
-        yield found
+    with visiting(browser, site) as visitor:
+        visitor.log_in()
+        yield visitor
 
 
 def press(visitor, name):

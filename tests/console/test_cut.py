@@ -12,8 +12,8 @@ from tests.console.console_site import check, running
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
     """A site whose database a test may freeze."""
-    with running(tmp_path_factory.mktemp("cut"), server_pool, database=server_pool.private_mongodb) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("cut"), server_pool, database=server_pool.private_mongodb) as site:
+        yield site
 
 
 @pytest.mark.parametrize("away", ["stream", "database"])

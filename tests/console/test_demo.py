@@ -27,17 +27,17 @@ INTERNAL_WORDS = re.compile(
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
     """A site with one real alarm, to which the demo is added."""
-    with running(tmp_path_factory.mktemp("demo"), server_pool, WITH_SENDER) as found:
-        found.send(check("real1", 1))
-        eventually(lambda: found.alarms() == 1)
-        yield found
+    with running(tmp_path_factory.mktemp("demo"), server_pool, WITH_SENDER) as site:
+        site.send(check("real1", 1))
+        eventually(lambda: site.alarms() == 1)
+        yield site
 
 
 @pytest.fixture(scope="module")
 def visitor(browser, site):
-    with visiting(browser, site) as found:
-        found.log_in()
-        yield found
+    with visiting(browser, site) as visitor:
+        visitor.log_in()
+        yield visitor
 
 
 @pytest.fixture(autouse=True)
@@ -209,9 +209,9 @@ def dba(browser, site):
     assert site.web.post("/api/v1/roles", role, "admin").status == 201
     assert site.web.post("/api/v1/users", {"id": "dba", "roles": ["dba"], "password": PASSWORD}, "admin").status == 201
     # Not strict: the browser logs the status 404 of an alarm outside the scope.
-    with visiting(browser, site, strict=False) as found:
-        found.log_in("dba")
-        yield found
+    with visiting(browser, site, strict=False) as newcomer:
+        newcomer.log_in("dba")
+        yield newcomer
     for path in ("users", "roles"):
         assert site.web.call("DELETE", f"/api/v1/{path}/dba").status == 200
 

@@ -20,17 +20,17 @@ REAL_RULE = {"id": "real", "pattern": {"state": 2}, "notifier": "webhook", "sett
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
     """A site with one real alarm, to which the demo is added."""
-    with running(tmp_path_factory.mktemp("demo"), server_pool, WITH_SENDER) as found:
-        found.send(check("real1", 1))
-        eventually(lambda: found.alarms() == 1)
-        yield found
+    with running(tmp_path_factory.mktemp("demo"), server_pool, WITH_SENDER) as site:
+        site.send(check("real1", 1))
+        eventually(lambda: site.alarms() == 1)
+        yield site
 
 
 @pytest.fixture(scope="module")
 def visitor(browser, site):
-    with visiting(browser, site) as found:
-        found.log_in()
-        yield found
+    with visiting(browser, site) as visitor:
+        visitor.log_in()
+        yield visitor
 
 
 def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site, canopsis):

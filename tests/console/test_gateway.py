@@ -23,8 +23,8 @@ from tests.unit.formats.test_snmp import ACME, MIB, SMI
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("gateway"), server_pool) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("gateway"), server_pool) as site:
+        yield site
 
 
 def url_of(site):
@@ -33,8 +33,8 @@ def url_of(site):
 
 @pytest.fixture(scope="module")
 def gateway(site, tmp_path_factory):
-    with Gateway(tmp_path_factory.mktemp("prefix"), url_of(site), key_of("operator")) as found:
-        yield found
+    with Gateway(tmp_path_factory.mktemp("prefix"), url_of(site), key_of("operator")) as gateway:
+        yield gateway
 
 
 def states(site, connector):

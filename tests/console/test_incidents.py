@@ -20,8 +20,8 @@ SUBSCRIBER = "customer@example.org"
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("incidents"), server_pool, WITH_SENDER) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("incidents"), server_pool, WITH_SENDER) as site:
+        yield site
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -61,8 +61,8 @@ def no_incidents(site, canopsis):
 
 @pytest.fixture
 def phone(browser, site):
-    with visiting(browser, site, **PHONE) as found:
-        yield found
+    with visiting(browser, site, **PHONE) as visitor:
+        yield visitor
 
 
 def await_mail(inbox, address, words=""):

@@ -31,8 +31,8 @@ def network(state):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("main_path"), server_pool, WITH_SENDER) as found:
-        yield found
+    with running(tmp_path_factory.mktemp("main_path"), server_pool, WITH_SENDER) as site:
+        yield site
 
 
 @pytest.fixture

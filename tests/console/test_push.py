@@ -53,11 +53,11 @@ def certificates(tmp_path_factory):
 def site(tmp_path_factory, server_pool, certificates):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SSL_CERT_FILE", str(certificates / "ca.pem"))
-        with running(tmp_path_factory.mktemp("push"), server_pool, WITH_SENDER) as found:
+        with running(tmp_path_factory.mktemp("push"), server_pool, WITH_SENDER) as site:
             patch.undo()
-            configure(found, found.url, [])
-            call(found, "POST", "receivers", {"id": "pager", "notifier": "log", "per_minute": 1000})
-            yield found
+            configure(site, site.url, [])
+            call(site, "POST", "receivers", {"id": "pager", "notifier": "log", "per_minute": 1000})
+            yield site
 
 
 @pytest.fixture(scope="module")
@@ -66,8 +66,8 @@ def chromium(browser):
     program = shutil.which("chromium")
     assert program, "there is no chromium: apt-get install chromium"
     options = ["--no-sandbox", "--no-proxy-server", f"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE {HOST}"]
-    with closing(browser.browser_type.launch(executable_path=program, args=options)) as found:
-        yield found
+    with closing(browser.browser_type.launch(executable_path=program, args=options)) as chromium:
+        yield chromium
 
 
 @pytest.fixture

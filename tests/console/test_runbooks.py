@@ -39,15 +39,15 @@ def site(tmp_path_factory, server_pool):
     for name, text in (("playbooks/examples/restart_service.yml", PLAYBOOK), ("inventory/hosts", inventory)):
         (folder / name).parent.mkdir(parents=True)
         (folder / name).write_text(text)
-    with running(folder, server_pool) as found:
-        found.send(check("web1", 2, "http"), check("slow", 2, "http"))
-        eventually(lambda: found.alarms() == 2)
+    with running(folder, server_pool) as site:
+        site.send(check("web1", 2, "http"), check("slow", 2, "http"))
+        eventually(lambda: site.alarms() == 2)
         stop = threading.Event()
-        thread = threading.Thread(target=run_jobs, args=(found, folder, stop))
+        thread = threading.Thread(target=run_jobs, args=(site, folder, stop))
         thread.start()
         try:
-            eventually(found.db.automation.find_one)
-            yield found
+            eventually(site.db.automation.find_one)
+            yield site
         finally:
             stop.set()
             thread.join()
@@ -65,9 +65,9 @@ def run_jobs(site, folder, stop):
 
 @pytest.fixture(scope="module")
 def visitor(browser, site):
-    with visiting(browser, site) as found:
-        found.log_in()
-        yield found
+    with visiting(browser, site) as visitor:
+        visitor.log_in()
+        yield visitor
 
 
 @pytest.fixture

@@ -16,10 +16,10 @@ from tests.support.servers import eventually
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("safety"), server_pool) as found:
-        found.send(*(check(f"db{number}", 2, "raid", timestamp=time.time() - 1000) for number in range(12)))
-        eventually(lambda: found.alarms() == 12)
-        yield found
+    with running(tmp_path_factory.mktemp("safety"), server_pool) as site:
+        site.send(*(check(f"db{number}", 2, "raid", timestamp=time.time() - 1000) for number in range(12)))
+        eventually(lambda: site.alarms() == 12)
+        yield site
 
 
 def test_the_nobody_notified_indicator_is_green_only_after_a_clean_safety_check(browser, site, canopsis):

@@ -9,8 +9,8 @@ from tests.console.browser import SCREENS, THEMES, visiting
 @pytest.fixture(scope="module")
 def visitor(browser, site, session):
     """One browser session for all screens."""
-    with visiting(browser, site, storage_state=session) as found:
-        yield found
+    with visiting(browser, site, storage_state=session) as visitor:
+        yield visitor
 
 
 @pytest.mark.parametrize("name", SCREENS)
@@ -45,8 +45,8 @@ def test_alarm_details_pass_the_accessibility_check(visitor):
 
 
 def test_the_login_page_passes_the_accessibility_check(browser, site):
-    with visiting(browser, site) as found:
-        found.open()
-        expect(found.page.get_by_label("Password")).to_be_visible()
-        found.take_picture("login")
-        assert found.accessibility_violations() == []
+    with visiting(browser, site) as visitor:
+        visitor.open()
+        expect(visitor.page.get_by_label("Password")).to_be_visible()
+        visitor.take_picture("login")
+        assert visitor.accessibility_violations() == []

@@ -21,11 +21,11 @@ LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" width="90" height="30"><circle 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):
-    with running(tmp_path_factory.mktemp("status_page"), server_pool, WITH_SENDER) as found:
-        found.send(check("db1", 0, "postgres"))
+    with running(tmp_path_factory.mktemp("status_page"), server_pool, WITH_SENDER) as site:
+        site.send(check("db1", 0, "postgres"))
         for service in SERVICES:
-            save(found, f"business-services/{service['business_service']}", members=[{"entity": "db1/postgres"}])
-        yield found
+            save(site, f"business-services/{service['business_service']}", members=[{"entity": "db1/postgres"}])
+        yield site
 
 
 @pytest.fixture

@@ -64,8 +64,8 @@ def mongodb(request, server_pool):
 
 @pytest.fixture(scope="module")
 def shaped(mongodb):
-    with mongodb.migrated_database("shaped") as found:
-        yield found
+    with mongodb.migrated_database("shaped") as db:
+        yield db
 
 
 @pytest.fixture

@@ -35,8 +35,8 @@ def login(host: Any, name: str, person: str, password: str) -> dict[str, Any]:
     """Log in to the web host ``name`` from ``host``, and return the response."""
     done = host.run(f"python3 - {name} {person} {shlex.quote(password)} <<'END'\n{LOGIN}END\n")
     assert done.rc == 0, done.stderr
-    found: dict[str, Any] = json.loads(done.stdout)
-    return found
+    response: dict[str, Any] = json.loads(done.stdout)
+    return response
 
 
 def test_local_users_can_log_in_while_ldap_is_unavailable(hosts: dict[str, Any], password: str) -> None:

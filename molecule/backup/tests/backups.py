@@ -23,10 +23,10 @@ with opened(settings.storage(Prefix(Path("{site.PREFIX}")), "engines")) as db:
     groups = (group for segment in db[event_log.COLLECTION].find() for group in segments.raw_groups(segment))
     events = (event_log.show_event(event, group) for group in groups for event in segments.events(group))
     print(json.dumps({{
-        "events": [each["_id"] for each in events if each["connector"].startswith(("test", "flow"))],
-        "alarms": [f"{{each['_id']}} {{each['state']}}" for each in db.alarms.find({{"component": "hosts"}})],
-        "entities": [each["_id"] for each in db.entities.find({{"component": {{"$regex": "^(hosts|flow)"}}}})],
-        "users": [each["_id"] for each in db.users.find()],
+        "events": [event["_id"] for event in events if event["connector"].startswith(("test", "flow"))],
+        "alarms": [f"{{alarm['_id']}} {{alarm['state']}}" for alarm in db.alarms.find({{"component": "hosts"}})],
+        "entities": [entity["_id"] for entity in db.entities.find({{"component": {{"$regex": "^(hosts|flow)"}}}})],
+        "users": [user["_id"] for user in db.users.find()],
     }}))
 """
 """Selects only data that the tests created, because collectd and the site's own alarms keep changing."""
@@ -34,8 +34,8 @@ with opened(settings.storage(Prefix(Path("{site.PREFIX}")), "engines")) as db:
 
 def held(host: Any) -> dict[str, list[str]]:
     """Return the events, alarms, entities and users of the tests."""
-    found: dict[str, list[str]] = json.loads(host.check_output(f"{site.PYTHON} - <<'END'\n{HELD}END\n"))
-    return found
+    ids: dict[str, list[str]] = json.loads(host.check_output(f"{site.PYTHON} - <<'END'\n{HELD}END\n"))
+    return ids
 
 
 def digests(host: Any) -> dict[str, tuple[int, str]]:

@@ -46,8 +46,8 @@ def restarted(before: dict[str, str], after: dict[str, str]) -> set[str]:
 
 def policies(host: Any) -> dict[str, Any]:
     """Return the definition of each policy of the broker, by name."""
-    found = site.fingerprint(host)["definitions"]["policies"]
-    return {policy["name"]: policy["definition"] for policy in found}
+    stored = site.fingerprint(host)["definitions"]["policies"]
+    return {policy["name"]: policy["definition"] for policy in stored}
 
 
 def test_a_dry_run_on_a_blank_host_shows_all_and_touches_nothing(hosts: dict[str, Any]) -> None:

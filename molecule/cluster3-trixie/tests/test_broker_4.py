@@ -10,9 +10,9 @@ import site_hosts as site
 
 
 def test_rabbitmq_4_has_no_mirroring_policy(host: Any) -> None:
-    found = site.fingerprint(host)["definitions"]
-    assert found["queues"], "nothing was seen"
-    assert "ha-" not in str(found["policies"])
+    definitions = site.fingerprint(host)["definitions"]
+    assert definitions["queues"], "nothing was seen"
+    assert "ha-" not in str(definitions["policies"])
 
 
 def test_mirrored_queues_are_rejected_before_any_host_changes(hosts: dict[str, Any]) -> None:

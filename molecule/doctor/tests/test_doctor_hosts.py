@@ -44,7 +44,7 @@ class Doctor:
         self.output = " ".join(done.stdout.split())
         assert self.report.exists(), done.stdout + done.stderr
         assert set(plays.changes(done.stdout).values()) == {0}, done.stdout
-        faults = [each for each in json.loads(self.report.read_text()) if each["severity"] != "warning"]
+        faults = [finding for finding in json.loads(self.report.read_text()) if finding["severity"] != "warning"]
         assert bool(done.returncode) == bool(faults), done.stdout
         return faults
 
@@ -66,24 +66,26 @@ def doctor(hosts: dict[str, Any], tmp_path: Path) -> Doctor:
 
 def suggested_commands(findings: list[Finding]) -> list[tuple[str, list[str]]]:
     """Return each command that the findings name, with its hosts."""
-    return [(each["command"], each["hosts"]) for each in findings if each["command"]]
+    return [(finding["command"], finding["hosts"]) for finding in findings if finding["command"]]
 
 
 def unpacked(folder: Path) -> dict[str, dict[str, str]]:
     """Return the text of each file in each bundle, by host and name."""
-    found: dict[str, dict[str, str]] = {}
+    files_by_host: dict[str, dict[str, str]] = {}
     for path in folder.glob("*.tar.gz"):
         with tarfile.open(path) as archive:
-            files = {each.name.partition("/")[2]: archive.extractfile(each) for each in archive}
-            found[path.name.removesuffix(".tar.gz")] = {name: f.read().decode() for name, f in files.items() if f}
-    return found
+            files = {member.name.partition("/")[2]: archive.extractfile(member) for member in archive}
+            files_by_host[path.name.removesuffix(".tar.gz")] = {
+                name: f.read().decode() for name, f in files.items() if f
+            }
+    return files_by_host
 
 
 def shown(secrets: Mapping[str, str], text: str) -> list[str]:
     """Return the names of the secrets that appear in ``text``, plain or encoded."""
     lines = [(name, line) for name, value in secrets.items() for line in value.split()]
     forms = [(name, (line, quote(line, safe=""), base64.b64encode(line.encode()).decode())) for name, line in lines]
-    return sorted({name for name, ways in forms if any(each in text for each in ways)})
+    return sorted({name for name, ways in forms if any(form in text for form in ways)})
 
 
 def test_doctor_finds_no_problem_on_a_new_site(doctor: Doctor) -> None:
@@ -102,11 +104,11 @@ def test_a_bundle_has_status_logs_and_configuration_of_every_host_and_no_secret(
     bundles = unpacked(tmp_path / "support")
     assert bundles.keys() == hosts.keys()
     for name, files in bundles.items():
-        assert WANTED - {each for each, text in files.items() if text} == set(), (name, files.get("missing.txt"))
+        assert WANTED - {path for path, text in files.items() if text} == set(), (name, files.get("missing.txt"))
         assert json.loads(files["doctor.json"])["host"] == name
-        assert {each["host"] for each in json.loads(files["status.json"])["api"]["engines"]} == hosts.keys()
+        assert {engine["host"] for engine in json.loads(files["status.json"])["api"]["engines"]} == hosts.keys()
         assert files["var/log/careless.log"].startswith("spilled ")
-        assert {each: leaked for each, text in files.items() if (leaked := shown(hidden, text))} == {}
+        assert {path: leaked for path, text in files.items() if (leaked := shown(hidden, text))} == {}
         assert hosts[name].check_output("find /tmp /var/tmp -name 'canopsis-support*'") == ""
     assert shown(hidden, output) == []
     assert (tmp_path / "support").stat().st_mode & 0o077 == 0
@@ -152,7 +154,7 @@ def test_a_lost_host_is_reported_first_and_the_other_hosts_still_produce_bundles
         assert (faults[0]["where"], faults[0]["what"].partition(":")[0]) == ("host site1", "cannot be reached"), faults
         assert faults[0]["advice"].startswith("start it")
         assert suggested_commands(faults) == [("service collectd start", ["site3"])], faults
-        doctor.obey(next(each for each in faults if each["command"]))
+        doctor.obey(next(fault for fault in faults if fault["command"]))
 
         assert "these hosts gave none" in plays.refuse(BUNDLE, "-e", f"support_folder={tmp_path / 'support'}")
         assert unpacked(tmp_path / "support").keys() == {"site2", "site3"}

@@ -55,8 +55,8 @@ class Case:
     def leader(self) -> str:
         """Return the host whose broker leads the most queues of engines."""
         command = f"{site.PREFIX}/bin/rabbitmqctl --silent list_queues -p canopsis name leader --formatter json"
-        found = site.as_user(self.hosts["site1"], command)
-        rows = json.loads(found[found.index("[") :])
+        output = site.as_user(self.hosts["site1"], command)
+        rows = json.loads(output[output.index("[") :])
         names: list[str] = [row["leader"].partition("@")[2] for row in rows if row["name"].startswith("Engine_")]
         return Counter(names).most_common(1)[0][0]
 

@@ -15,13 +15,13 @@ SERVICE = f"{site.AS_USER} {site.PREFIX}/bin/service amqp2engines"
 
 def alarms(host: Any) -> list[dict[str, Any]]:
     """Return the alarms that the smoke test created."""
-    found: list[dict[str, Any]] = json.loads(host.check_output(ALARMS))
-    return found
+    documents: list[dict[str, Any]] = json.loads(host.check_output(ALARMS))
+    return documents
 
 
 def test_the_smoke_test_opens_and_closes_an_alarm(host: Any) -> None:
-    found = alarms(host)
-    assert found and {alarm["state"] for alarm in found} == {0}
+    smoke_alarms = alarms(host)
+    assert smoke_alarms and {alarm["state"] for alarm in smoke_alarms} == {0}
 
 
 def test_the_smoke_test_fails_with_a_hint_when_engines_are_stopped(host: Any) -> None:

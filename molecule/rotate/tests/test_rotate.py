@@ -55,8 +55,8 @@ def accepted(hosts: dict[str, Any], name: str, values: Mapping[str, str]) -> set
     """Return the names of the secrets in ``values`` that the host ``name`` accepts."""
     script = Path(__file__).with_name("accepted.py").read_text()
     hosts[name].run_expect([0], f"cat > /tmp/values.json <<'END'\n{json.dumps(values)}\nEND\n")
-    found = site.as_user(hosts[name], f"{site.PYTHON} - /tmp/values.json {name} <<'END-OF-IT'\n{script}\nEND-OF-IT\n")
-    return {secret for secret, taken in json.loads(found).items() if taken}
+    output = site.as_user(hosts[name], f"{site.PYTHON} - /tmp/values.json {name} <<'END-OF-IT'\n{script}\nEND-OF-IT\n")
+    return {secret for secret, taken in json.loads(output).items() if taken}
 
 
 def verified(host: Any, authorities: str) -> list[bool]:
@@ -178,9 +178,9 @@ def test_secrets_from_an_external_vault_are_rotated_once(hosts: dict[str, Any]) 
     before = site.database(hosts["site1"], password, term)
     plays.succeed(PLAYBOOK)
     assert site.database(hosts["site1"], password, term) - before <= 2
-    found = {name: site.fingerprint(hosts[name]) for name in ALL}
+    fingerprints = {name: site.fingerprint(hosts[name]) for name in ALL}
     for playbook in (PLAYBOOK, "site.yml"):
         assert set(plays.changes(plays.succeed(playbook)).values()) == {0}
-    assert [site.difference(found[name], site.fingerprint(hosts[name])) for name in ALL] == [[], [], []]
+    assert [site.difference(fingerprints[name], site.fingerprint(hosts[name])) for name in ALL] == [[], [], []]
     file().write_text(secrets.render(old | new))
     moved(hosts, old, new)

@@ -69,8 +69,8 @@ def test_every_other_host_reports_a_host_that_is_down(hosts: dict[str, Any]) -> 
     }
 
     def told(name: str) -> tuple[int, dict[str, str]]:
-        code, found = site.status(hosts[name])
-        return code, {where: found.get(where, "") for where in wanted}
+        code, severities = site.status(hosts[name])
+        return code, {where: severities.get(where, "") for where in wanted}
 
     for name in ("site2", "site3", "site4"):
         site.eventually(lambda: told(name), (1, wanted), 120)  # noqa: B023 - called at once

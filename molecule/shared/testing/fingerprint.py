@@ -29,8 +29,8 @@ def describe(path: Path) -> str:
 
 def files(roots: list[Path]) -> dict[str, str]:
     """Return each path below ``roots`` with its description; Python's caches are not managed."""
-    found = [path for root in roots for path in [root, *root.rglob("*")] if path.exists() or path.is_symlink()]
-    return {str(path): describe(path) for path in found if "__pycache__" not in path.parts and not path.is_socket()}
+    paths = [path for root in roots for path in [root, *root.rglob("*")] if path.exists() or path.is_symlink()]
+    return {str(path): describe(path) for path in paths if "__pycache__" not in path.parts and not path.is_socket()}
 
 
 def process(folder: Path, prefix: str) -> tuple[str, str] | None:
@@ -48,8 +48,8 @@ def process(folder: Path, prefix: str) -> tuple[str, str] | None:
 
 def processes(prefix: str) -> dict[str, str]:
     """Return the start time of each process of ``prefix``."""
-    found = [process(folder, prefix) for folder in Path("/proc").glob("[0-9]*")]
-    return dict(each for each in found if each)
+    entries = [process(folder, prefix) for folder in Path("/proc").glob("[0-9]*")]
+    return dict(entry for entry in entries if entry)
 
 
 def definitions(prefix: str) -> dict[str, list[object]]:
@@ -61,8 +61,8 @@ def definitions(prefix: str) -> dict[str, list[object]]:
     command = ["runuser", "-u", user, "--", str(control), "--silent", "export_definitions", "-"]
     environment = os.environ | {"LC_ALL": "C.UTF-8"}
     done = subprocess.run(command, cwd="/", env=environment, capture_output=True, text=True, check=True)
-    found = json.loads(done.stdout[done.stdout.index("{") :])
-    return {name: sorted(found.get(name, []), key=json.dumps) for name in DEFINITIONS}
+    exported = json.loads(done.stdout[done.stdout.index("{") :])
+    return {name: sorted(exported.get(name, []), key=json.dumps) for name in DEFINITIONS}
 
 
 def main() -> None:
@@ -70,11 +70,11 @@ def main() -> None:
     prefix = sys.argv[1]
     roots = [Path(prefix, name) for name in MANAGED] + [Path(path) for path in OUTSIDE]
     running = processes(prefix)
-    found: dict[str, object] = {"files": files(roots), "definitions": definitions(prefix)}
+    fingerprint: dict[str, object] = {"files": files(roots), "definitions": definitions(prefix)}
     # The broker starts short-lived processes: df, and once a minute an Erlang VM that checks epmd. They exit before
     # rabbitmqctl has read the definitions, so keep only the processes seen both times.
-    found["processes"] = dict(running.items() & processes(prefix).items())
-    sys.stdout.write(json.dumps(found))
+    fingerprint["processes"] = dict(running.items() & processes(prefix).items())
+    sys.stdout.write(json.dumps(fingerprint))
 
 
 main()

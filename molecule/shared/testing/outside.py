@@ -60,7 +60,7 @@ def cut(init: int, friends: Iterable[str]) -> None:
 def tried(init: int) -> int:
     """Return the number of outbound packets rejected since ``cut``."""
     listing = ("--wait", "--verbose", "--exact", "--numeric", "--list", ELSEWHERE)
-    shown = (enter(init, "net", each, *listing).splitlines()[2:] for each in FIREWALLS)
+    shown = (enter(init, "net", firewall, *listing).splitlines()[2:] for firewall in FIREWALLS)
     return sum(int(line.split()[0]) for lines in shown for line in lines)
 
 

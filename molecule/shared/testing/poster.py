@@ -117,7 +117,7 @@ def main() -> None:
             if Path(enough).exists():
                 break
             sending.append(pool.submit(send, number, due))
-    taken = [each.result() for each in sending]
+    taken = [future.result() for future in sending]
     Path(enough).with_suffix(".confirmed").write_text(json.dumps(confirmed))
     said = {
         "sent": len(taken) * int(size),

@@ -51,8 +51,8 @@ def fingerprint(host: Any, prefix: str = PREFIX) -> dict[str, dict[str, Any]]:
     script = FINGERPRINT.read_text()
     done = host.run(f"python3 - {prefix} <<'END-OF-SCRIPT'\n{script}\nEND-OF-SCRIPT\n")
     assert done.rc == 0, done.stderr
-    found: dict[str, dict[str, Any]] = json.loads(done.stdout)
-    return found
+    parts: dict[str, dict[str, Any]] = json.loads(done.stdout)
+    return parts
 
 
 def kept(name: str) -> Path:
@@ -62,11 +62,11 @@ def kept(name: str) -> Path:
 
 def listing(host: Any) -> set[str]:
     """Return every path of the host that a site could have left."""
-    found = host.check_output(f"cd / && find {' '.join(UNTOUCHED)} ! -path '*/__pycache__*'")
+    output = host.check_output(f"cd / && find {' '.join(UNTOUCHED)} ! -path '*/__pycache__*'")
     moving = re.compile(
         r"var/(log|tmp|lib/systemd|cache)/|var/lib/dbus|etc/(\.pwd\.lock|(passwd|group|shadow|gshadow)-)$"
     )
-    return {path for path in found.splitlines() if not moving.match(path)}
+    return {path for path in output.splitlines() if not moving.match(path)}
 
 
 def difference(before: dict[str, dict[str, Any]], after: dict[str, dict[str, Any]]) -> list[str]:
@@ -91,9 +91,9 @@ def readable_with(host: Any, secrets: Mapping[str, str]) -> list[str]:
     script = f"cat > /tmp/secrets && find {PREFIX} -ignore_readdir_race -type f -perm /o+rwx "
     # Ignore files that the servers delete during the search.
     script += "-exec grep -lsF -f /tmp/secrets {} +"
-    found = host.run(f"({script}; rm /tmp/secrets) <<'END'\n{lines}\nEND\n")
-    assert found.stderr == "", found.stderr
-    return sorted(found.stdout.split())
+    search = host.run(f"({script}; rm /tmp/secrets) <<'END'\n{lines}\nEND\n")
+    assert search.stderr == "", search.stderr
+    return sorted(search.stdout.split())
 
 
 def programs(host: Any) -> dict[str, str]:
@@ -134,7 +134,7 @@ def status(host: Any) -> tuple[int, dict[str, str]]:
     """Return the exit code of ``canopsis status`` on ``host``, and the severity of each problem by location."""
     done = host.run(f"{AS_USER} {PREFIX}/bin/canopsis status --json")
     assert done.stdout, done.stderr
-    return int(done.rc), {each["where"]: each["severity"] for each in json.loads(done.stdout)["details"]}
+    return int(done.rc), {detail["where"]: detail["severity"] for detail in json.loads(done.stdout)["details"]}
 
 
 def newest_load(host: Any, component: str) -> float:
@@ -145,8 +145,8 @@ def newest_load(host: Any, component: str) -> float:
 
 def queues(host: Any) -> dict[str, set[str]]:
     """Return the hosts that have a replica of each queue of an engine."""
-    found = as_user(host, f"{PREFIX}/bin/rabbitmqctl --silent list_queues -p canopsis name members --formatter json")
-    rows = json.loads(found[found.index("[") :])
+    output = as_user(host, f"{PREFIX}/bin/rabbitmqctl --silent list_queues -p canopsis name members --formatter json")
+    rows = json.loads(output[output.index("[") :])
     return {
         row["name"]: {node.partition("@")[2] for node in row["members"]}
         for row in rows
@@ -163,10 +163,10 @@ def pids(host: Any, *names: str) -> dict[str, str]:
 def server_pids(host: Any) -> dict[str, str]:
     """Return the pid and start time of MongoDB and RabbitMQ. Raises AssertionError unless both are running."""
     names = ("/mongod ", "/beam.smp ")
-    found = pids(host, *names)
+    processes = pids(host, *names)
     for name in names:
-        assert any(name in process for process in found), f"no process matches {name!r}: {found}"
-    return found
+        assert any(name in process for process in processes), f"no process matches {name!r}: {processes}"
+    return processes
 
 
 def send(host: Any, count: int, prefix: str) -> None:
@@ -209,8 +209,8 @@ def health(host: Any, name: str) -> str:
 
 def brokers(host: Any) -> set[str]:
     """Return the nodes that run in the broker's cluster as this host sees it."""
-    found = as_user(host, f"{PREFIX}/bin/rabbitmqctl --silent cluster_status --formatter json")
-    return set(json.loads(found)["running_nodes"])
+    output = as_user(host, f"{PREFIX}/bin/rabbitmqctl --silent cluster_status --formatter json")
+    return set(json.loads(output)["running_nodes"])
 
 
 def broker_hosts(host: Any) -> set[str]:
@@ -250,8 +250,8 @@ def database(host: Any, secret: str, expression: str) -> Any:
 def members(host: Any, secret: str) -> dict[str, str]:
     """Return the state of each member of the replica set, by host:port, as this host sees it."""
     status = "{m['name']: m['stateStr'] for m in client.admin.command('replSetGetStatus')['members']}"
-    found: dict[str, str] = database(host, secret, status)
-    return found
+    states: dict[str, str] = database(host, secret, status)
+    return states
 
 
 def set_version(host: Any, secret: str) -> int:

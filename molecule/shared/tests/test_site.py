@@ -47,11 +47,11 @@ def test_the_database_does_not_listen_on_all_addresses(host: Any, place: site.Pl
 
 
 def test_files_with_secrets_have_restricted_permissions(host: Any, place: site.Place) -> None:
-    found = {name: host.file(f"{site.PREFIX}/{name}") for name in MODES}
-    modes = {name: file.mode for name, file in found.items() if file.exists}
+    files = {name: host.file(f"{site.PREFIX}/{name}") for name in MODES}
+    modes = {name: file.mode for name, file in files.items() if file.exists}
     assert modes == {name: MODES[name] for name in modes}
     assert {"etc/amqp.conf", "etc/storage.conf", "etc/client.conf", "var/run/supervisor.sock"} <= modes.keys()
-    assert {found[name].user for name in modes} == {"canopsis"}
+    assert {files[name].user for name in modes} == {"canopsis"}
     secrets = site.secrets_of(place.variables)
     assert len(secrets) > 8
     assert site.readable_with(host, secrets) == []

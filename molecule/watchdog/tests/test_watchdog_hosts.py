@@ -54,8 +54,8 @@ def survivor(hosts: dict[str, Any]) -> Any:
     }
     for path, item in items.items():
         canopsis(host, "api", "PUT", f"/api/v1/{path}", "--data", json.dumps(item))
-    for each in hosts.values():
-        site.eventually(lambda: "notifies   hook" in canopsis(each, "watchdog", "status"), True)  # noqa: B023 - called at once
+    for member in hosts.values():
+        site.eventually(lambda: "notifies   hook" in canopsis(member, "watchdog", "status"), True)  # noqa: B023 - called at once
     site.eventually(lambda: site.status(host)[0], 0, 180)
     return host
 
@@ -71,8 +71,8 @@ def test_the_loss_of_a_host_gives_one_warning(hosts: dict[str, Any], survivor: A
     threading.Event().wait(SECOND_MESSAGE_WITHIN)
 
     messages = read_messages(survivor)
-    sys.stdout.writelines(f"{each['subject']}\n{each['output']}\n" for each in messages)
-    assert [each["subject"] for each in messages] == [
+    sys.stdout.writelines(f"{message['subject']}\n{message['output']}\n" for message in messages)
+    assert [message["subject"] for message in messages] == [
         f"WARNING Canopsis has failed on {victim}",
         f"Resolved: Canopsis works again on {victim}",
     ]

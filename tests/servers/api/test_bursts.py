@@ -38,9 +38,13 @@ def chunked(body):
 
 
 def read_response(sock):
-    with closing(http.client.HTTPResponse(sock)) as found:
-        found.begin()
-        return found.status, {name: value for name, value in found.getheaders() if name != "Date"}, found.read()
+    with closing(http.client.HTTPResponse(sock)) as response:
+        response.begin()
+        return (
+            response.status,
+            {name: value for name, value in response.getheaders() if name != "Date"},
+            response.read(),
+        )
 
 
 def ask(sock, data):
@@ -51,8 +55,8 @@ def ask(sock, data):
 @pytest.fixture
 def sock(web):
     """One connection, and so one process."""
-    with socket.create_connection((HOST, web.port), timeout=30) as found:
-        yield found
+    with socket.create_connection((HOST, web.port), timeout=30) as connection:
+        yield connection
 
 
 @pytest.mark.parametrize(

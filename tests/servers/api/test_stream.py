@@ -86,8 +86,8 @@ def shown(message: Message) -> dict[str, Any]:
 @pytest.fixture(scope="module", name="mongodb")
 def own_mongodb(tmp_path_factory):
     """A private MongoDB. A stream replays recent changes, which on the shared one include other tests' deletions."""
-    with MongoDB(tmp_path_factory.mktemp("mongodb")).running() as found:
-        yield found
+    with MongoDB(tmp_path_factory.mktemp("mongodb")).running() as server:
+        yield server
 
 
 @pytest.fixture(scope="module")

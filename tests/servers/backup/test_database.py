@@ -22,8 +22,8 @@ def small_pages(monkeypatch):
 
 @pytest.fixture
 def other(mongodb):
-    with mongodb.database("restored") as found:
-        yield found
+    with mongodb.database("restored") as db:
+        yield db
 
 
 def content(db):

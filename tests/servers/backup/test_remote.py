@@ -44,8 +44,8 @@ def test_a_multi_block_archive_round_trips_and_only_the_newest_of_its_site_are_k
     made.append(write(address, access, 2032, keep=2, data=data))
     assert storage.list_archives(address, access) == [*made[1:], other]
     assert len(list(server.files("new folder/below").iterdir())) == 4
-    with storage.opened(made[2], access) as found:
-        assert found.files() == {"etc/file": data}
+    with storage.opened(made[2], access) as remote:
+        assert remote.files() == {"etc/file": data}
     assert list(access.spool.iterdir()) == []
 
 

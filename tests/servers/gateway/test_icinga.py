@@ -18,8 +18,8 @@ OWN = "Seen [Canopsis K7QX-27AB]"
 
 @pytest.fixture
 def icinga(tmp_path):
-    with real_icinga(tmp_path / "icinga") as found:
-        yield found
+    with real_icinga(tmp_path / "icinga") as icinga:
+        yield icinga
 
 
 def gateway_of(icinga, folder, sections=None, **keys):

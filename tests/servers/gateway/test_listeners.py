@@ -32,9 +32,9 @@ def gateway(tmp_path_factory):
     passwords = {"auth_password": PASSWORD, "privacy_password": OTHER_PASSWORD}
     users = {f"snmp_user:{auth}{privacy}": passwords | {"auth": auth, "privacy": privacy} for auth, privacy in SECURITY}
     tls, tls_port = {"cert_file": folder / "server.pem", "key_file": folder / "server.key"}, free_port()
-    with Gateway(folder, gateway=tls, syslog={"tls_port": tls_port, "timezone": "Asia/Tokyo"}, **users) as found:
-        found.tls_port = tls_port
-        yield found
+    with Gateway(folder, gateway=tls, syslog={"tls_port": tls_port, "timezone": "Asia/Tokyo"}, **users) as gateway:
+        gateway.tls_port = tls_port
+        yield gateway
 
 
 def arrival(gateway, **wanted):

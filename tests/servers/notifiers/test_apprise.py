@@ -27,8 +27,8 @@ class Gotify(Service):
 
 @pytest.fixture
 def gotify():
-    with serving(Gotify()) as found:
-        yield found
+    with serving(Gotify()) as gotify:
+        yield gotify
 
 
 def refused(url: str) -> str:

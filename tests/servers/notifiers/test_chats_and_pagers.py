@@ -39,8 +39,8 @@ ACK = {"author": "alice"}
 
 @pytest.fixture
 def service(kind):
-    with serving(SERVICES[kind]()) as found:
-        yield found
+    with serving(SERVICES[kind]()) as service:
+        yield service
 
 
 def of(*kinds: str):

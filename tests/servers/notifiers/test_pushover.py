@@ -50,8 +50,8 @@ class Pushover(Service):
 
 @pytest.fixture
 def pushover():
-    with serving(Pushover()) as found:
-        yield found
+    with serving(Pushover()) as service:
+        yield service
 
 
 def push(pushover: Pushover, *messages, **settings: Any) -> dict[str, str]:

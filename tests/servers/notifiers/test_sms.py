@@ -73,8 +73,8 @@ class Nested(Service):
 
 @pytest.fixture
 def gateway():
-    with serving(Kannel()) as found:
-        yield found
+    with serving(Kannel()) as kannel:
+        yield kannel
 
 
 @pytest.mark.parametrize("kind", [Kannel, Twilio, Nested])

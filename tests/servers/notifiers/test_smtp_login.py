@@ -56,8 +56,8 @@ def check_password(_server, _session, _envelope, _mechanism, given) -> AuthResul
 
 @pytest.fixture
 def endpoint():
-    with serving(TokenEndpoint()) as found:
-        yield found
+    with serving(TokenEndpoint()) as endpoint:
+        yield endpoint
 
 
 @pytest.fixture

@@ -21,8 +21,8 @@ ACK = message("ack")
 
 @pytest.fixture(params=(*SEARCHED, TicketHook))
 def system(request):
-    with serving(request.param()) as found:
-        yield found
+    with serving(request.param()) as system:
+        yield system
 
 
 def only(*kinds: type[TicketSystem]):

@@ -40,8 +40,8 @@ def data(host, mongodb, monkeypatch):
         f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={mongodb.full_name(DATABASE)}\ntimeout=60\n{account}",
     )
     monkeypatch.setenv("CANOPSIS_PREFIX", str(host.prefix.path))
-    with opened(with_long_timeout(mongodb.settings())) as found:
-        db = found.client[mongodb.full_name(DATABASE)]
+    with opened(with_long_timeout(mongodb.settings())) as store:
+        db = store.client[mongodb.full_name(DATABASE)]
         db.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
         db.things.insert_many({"_id": n, "text": f"thing {n}"} for n in range(3000))
         yield db

@@ -88,8 +88,8 @@ def site(mongodb, store):
 
 @pytest.fixture
 def hook():
-    with closing(Receiver()) as found:
-        yield found
+    with closing(Receiver()) as receiver:
+        yield receiver
 
 
 def test_an_outage_is_reported_once_using_cached_recipients_even_across_restarts(site, tmp_path):

@@ -64,8 +64,8 @@ class Site(Clockwork):
 
 @pytest.fixture
 def database(mongodb, store):
-    with closing(MongoDatabase(replace(mongodb.settings(), database=store.name))) as found:
-        yield found
+    with closing(MongoDatabase(replace(mongodb.settings(), database=store.name))) as database:
+        yield database
 
 
 @pytest.fixture

@@ -27,8 +27,8 @@ ACK, LAST = replace(message("ack"), id="n2"), replace(END, id="n3")
 
 @pytest.fixture
 def hook():
-    with serving(TicketHook()) as found:
-        yield found
+    with serving(TicketHook()) as hook:
+        yield hook
 
 
 def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier: Notifier | None = None) -> str:

@@ -43,8 +43,8 @@ def write(to, name="etc/secrets.yml", **origin):
 
 
 def read(path, passphrase=b""):
-    with archive.opened(path, passphrase) as found:
-        return found.files(), list(found.parts())
+    with archive.opened(path, passphrase) as reader:
+        return reader.files(), list(reader.parts())
 
 
 def write_files(root, files):
@@ -158,8 +158,8 @@ def test_only_one_backup_runs_at_a_time(tmp_path):
 def test_backup_copy_can_add_and_strip_the_controller_files(tmp_path):
     site = tmp_path / "site"
     write_files(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
-    with archive.opened(write(Destination(tmp_path)), b"") as found:
-        kept = Path(take.copy(found, str(site / "backups"), 0, ArchiveAccess(b"", None, tmp_path), site).address)
+    with archive.opened(write(Destination(tmp_path)), b"") as reader:
+        kept = Path(take.copy(reader, str(site / "backups"), 0, ArchiveAccess(b"", None, tmp_path), site).address)
     assert sorted(read(kept)[0]) == ["controller/hosts.yml", "etc/secrets.yml"]
     assert main(["backup", "copy", str(kept), "--to", str(tmp_path / "sent")]) == 0
     assert read(tmp_path / "sent" / kept.name) == ({"etc/secrets.yml": b"a secret"}, [PART])

@@ -270,9 +270,9 @@ def victim():
     script = "sleep 600 & echo $!; wait"
     with subprocess.Popen(
         ["/bin/sh", "-c", script], stdout=subprocess.PIPE, text=True, start_new_session=True
-    ) as found:
-        yield found
-        end(outages.tree_of(found.pid), signal.SIGKILL, 10)
+    ) as process:
+        yield process
+        end(outages.tree_of(process.pid), signal.SIGKILL, 10)
 
 
 def state_of(pid: int) -> str:

@@ -84,6 +84,6 @@ if __name__ == "__main__":
     command_reference.PAGE.write_text(command_reference.render())
     CHAIN = ROLES / "engines/defaults/main.yml"
     CHAIN.write_text(with_chain(CHAIN.read_text()))
-    for each in names():
-        readme = ROLES / each / "README.md"
-        readme.write_text(with_table(each, readme.read_text()))
+    for role_name in names():
+        readme = ROLES / role_name / "README.md"
+        readme.write_text(with_table(role_name, readme.read_text()))

@@ -317,6 +317,6 @@ def test_write_failure_reason_is_truncated():
 
 def test_database_error_message_is_truncated():
     for error in (NetworkTimeout("x" * 9999), OperationFailure("x" * 9999, 91)):
-        with pytest.raises(StoreError) as found, store_errors("reading"):
+        with pytest.raises(StoreError) as raised, store_errors("reading"):
             raise error
-        assert len(str(found.value)) < 600
+        assert len(str(raised.value)) < 600
