@@ -19,6 +19,6 @@ def find_current_alarm(db: Store, alarm_id: str) -> Alarm | None:
     successor = None if alarm.open else alarms.open_alarms(db, [alarm.entity_id]).get(alarm.entity_id)
     if successor is not None:
         for notice in notices.of_alarms(db, [successor.id]):
-            if notice.is_recurring and notice.began_at < (alarm.resolved or 0.0):
+            if notice.is_recurring and notice.clock.began_at < (alarm.resolved or 0.0):
                 return successor
     return alarm

@@ -6,7 +6,16 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from canopsis.core.notifications.paging.notice import EscalationRun, LogEntry, Notice, Page, Phase, Recipient, notice_id
+from canopsis.core.notifications.paging.notice import (
+    EscalationRun,
+    LogEntry,
+    Notice,
+    Page,
+    Phase,
+    ProblemClock,
+    Recipient,
+    notice_id,
+)
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.store import notifications
 from canopsis.store.mongo import write
@@ -109,7 +118,7 @@ def store_notifications(site, alarm):
     page = Page(notification_id="page", at=now, severity=3)
     recipients = [Recipient(name=name, page=page, is_current=True) for name in to]
     run = EscalationRun(owners=(), started_at=now, step_at=now, reminded_at=now, audience=to)
-    facts = {"phase": Phase.NOTIFYING, "armed": True, "since": 0.0, "wake_at": now + 900, "log": log}
+    facts = {"phase": Phase.NOTIFYING, "clock": ProblemClock(armed=True, since=0.0), "wake_at": now + 900, "log": log}
     facts |= {"recipients": recipients, "runs": [run]}
     notice = Notice(id=notice_id("why-ops", name), rule="why-ops", alarm_id=name, **facts)
     write.apply(site.db, {notices.COLLECTION: [notices.build_upsert(notice, now, is_new=True)]})

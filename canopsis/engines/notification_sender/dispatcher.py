@@ -209,21 +209,22 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
         new_entries.setdefault(notice_id, []).append(entry)
 
     withdrawn_by_entity = ctx.ask(notifications.group_by_entity, result.withdrawn) if result.withdrawn else {}
-    withdrawn = result.withdrawn.union(*(notice.withdrawing for notice in result.notices.values()))
+    withdrawn = result.withdrawn.union(*(notice.outbox.withdrawing for notice in result.notices.values()))
 
     first: list[Operation] = []
     outbox: list[Operation] = notifications.build_withdrawal(withdrawn) if withdrawn else []
     last: list[Operation] = []
     for notice in result.notices.values():
         is_new = notice.id in result.new_notice_ids
-        sending = [*notice.sending, *new_entries.get(notice.id, ())]
-        withdrawing = notice.withdrawing
+        sending = (*notice.outbox.sending, *new_entries.get(notice.id, ()))
+        withdrawing = notice.outbox.withdrawing
         if withdrawn_by_entity and (alarm := result.alarms.get(notice.alarm_id)):
             withdrawing += tuple(withdrawn_by_entity.get(alarm.entity_id, ()))
-        notice.sending, notice.withdrawing = [], ()
+        notice.outbox.sending, notice.outbox.withdrawing = (), ()
         is_cause = notice.id in result.cause_notice_ids
         if sending or (withdrawing and is_cause):
-            unfinished = structs.replace(notice, sending=sending, withdrawing=withdrawing, wake_at=0.0)
+            unsent = structs.replace(notice.outbox, sending=sending, withdrawing=withdrawing)
+            unfinished = structs.replace(notice, outbox=unsent, wake_at=0.0)
             first.append(notices.build_upsert(unfinished, now, is_new=is_new))
             outbox += map(Insert, sending)
             last.append(notices.build_upsert(notice, now, is_new=False))

@@ -25,7 +25,7 @@ class FollowerCache:
 
     def begin_beat(self, now: float, database: StoreAccess) -> None:
         """Read the notices again that the last round has changed. Raises StoreError."""
-        if not self._groups or any(notice.under for notice in self._written):
+        if not self._groups or any(notice.group.under for notice in self._written):
             self._used_at = now
         if not 0 <= now - self._used_at < MAX_IDLE:
             self._groups = {}

@@ -53,9 +53,9 @@ class RoundRunbooks:
         """Return the write that marks the runs whose alarms were held, and then resolved without a page."""
         held, notified = set(), set()
         for notice in result.notices.values() if self._runs else ():
-            if notice.recipients or notice.is_reported:
+            if notice.recipients or notice.updates.is_reported:
                 notified.add(notice.alarm_id)
-            elif notice.has_ended and any(entry.verdict.reason == "repair" for entry in notice.log):
+            elif notice.updates.has_ended and any(entry.verdict.reason == "repair" for entry in notice.log):
                 held.add(notice.alarm_id)
         cleared = (
             alarm_id for alarm_id in held - notified if alarm_id in self._runs and not result.alarms[alarm_id].state

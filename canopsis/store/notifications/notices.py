@@ -47,9 +47,7 @@ def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
     with store_errors("reading notices"):
         documents = list(db[COLLECTION].find({"alarm_id": {"$in": sorted(alarm_ids)}}, batch_size=_BATCH_SIZE))
     legacy = [document for document in documents if legacy_notices.is_legacy(document)]
-    notices = msgspec.convert(
-        [document for document in documents if not legacy_notices.is_legacy(document)], list[Notice]
-    )
+    notices = [Notice.from_document(document) for document in documents if not legacy_notices.is_legacy(document)]
     if legacy:
         last_messages = notifications.last_message_ids(
             db, {document["alarm_id"] for document in legacy if "told" in document}
@@ -127,7 +125,7 @@ def _share_owners(owners: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
-    document: Document = msgspec.to_builtins(notice, builtin_types=(bytes, datetime))
+    document = notice.to_document()
     del document["_id"]
     kept = notifications.KEPT if notice.phase is Phase.CLOSED else KEPT_OPEN
     document["expires"] = datetime.fromtimestamp(now + kept, UTC)

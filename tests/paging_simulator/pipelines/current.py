@@ -52,7 +52,11 @@ class Database:
         return [notice.copy() for alarm_id in sorted(alarm_ids) for notice in self.by_alarm.get(alarm_id, {}).values()]
 
     def list_followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
-        return [(notice.under, notice.problem) for notice in self.open_notices.values() if notice.under in notice_ids]
+        return [
+            (notice.group.under, notice.group.problem)
+            for notice in self.open_notices.values()
+            if notice.group.under in notice_ids
+        ]
 
     def followers(self, notice_ids: Collection[str]) -> dict[str, dict[str, Problem]]:
         from canopsis.core.notifications.paging.notice import index_followers  # noqa: PLC0415 - not in release 1.1.0
@@ -62,7 +66,9 @@ class Database:
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
         notices = (notice for of_alarm in self.by_alarm.values() for notice in of_alarm.values())
         return {
-            notice.alarm_id for notice in notices if notice.entity_id in entity_ids and (notice.break_at or 0) >= since
+            notice.alarm_id
+            for notice in notices
+            if notice.entity_id in entity_ids and (notice.clock.break_at or 0) >= since
         }
 
     def open_alarm_ids(self, entity_ids: Collection[str]) -> Iterable[str]:
@@ -177,7 +183,7 @@ class Pipeline:
     def restart(self) -> None:
         for notices in self._database.by_alarm.values():
             for notice in list(notices.values()):
-                self._database.save(msgspec.convert(msgspec.to_builtins(notice), Notice))
+                self._database.save(Notice.from_document(notice.to_document()))
         self._changes = msgspec.convert(msgspec.to_builtins([*self._last_batch, *self._changes]), list[AlarmChange])
         self._last_batch = []
 

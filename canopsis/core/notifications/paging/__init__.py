@@ -13,7 +13,7 @@ delivery results (``rounds``), and passes each alarm concerned through seven sta
 
 The terms:
 
-- A *notice* is the stored state of one rule for one alarm.
+- A *notice* is the stored state of one rule for one alarm. It has a part for each stage, such as ``notice.waits``.
 - A *run* is one escalation through the rule's steps. A notice has one for each responsible team.
 - A *hold* is a reason not to page now. A *mute* is a hold that a person chose.
 - A *follower* is an alarm that is grouped under another, its *cause*.

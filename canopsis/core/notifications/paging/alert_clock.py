@@ -37,9 +37,11 @@ def differs_only_in_text(notice: Notice, rule: ActiveRule, subject: Subject, *, 
     """Whether a subject would match with the text that matched before. Another text does not end a problem."""
     if not rule.act.text_fields or not subject["state"]:
         return False
-    state = notice.matched_state if is_no_better(subject["state"], notice.matched_state) else subject["state"]
+    state = (
+        notice.clock.matched_state if is_no_better(subject["state"], notice.clock.matched_state) else subject["state"]
+    )
     # If the sender was down, it has not seen the text that matched.
-    return rule.matches({**subject, **(notice.matched_texts or {"output": earlier_output}), "state": state})
+    return rule.matches({**subject, **(notice.clock.matched_texts or {"output": earlier_output}), "state": state})
 
 
 class AlertClocks:
@@ -118,7 +120,7 @@ class AlertClocks:
     def _observe_all(self, matches: Collection[AlertMatch], *, at: float, is_complete: bool) -> None:
         """Apply some matches. With ``is_complete``, all other alerts have ended."""
         notice = self._notice
-        takes_over_clock = notice.is_failing and not notice.alerts
+        takes_over_clock = notice.clock.is_failing and not notice.alerts
         if not notice.alerts and any(self._responsible_teams(match) for match in matches):
             self._adopt_paused_check(at)
         for match in matches:
@@ -126,7 +128,7 @@ class AlertClocks:
             for team in dict.fromkeys((*teams, *by_team)):
                 tracked = by_team.get(team)
                 if tracked is None:
-                    is_known = takes_over_clock and match.since <= notice.began_at
+                    is_known = takes_over_clock and match.since <= notice.clock.began_at
                     tracked = by_team[team] = self._adopt(match, team) if is_known else self._begin(match, team, at)
                     notice.alerts.append(tracked)
                 # The last round may have read the alarm before this change reached the feed.
@@ -161,25 +163,25 @@ class AlertClocks:
         return TrackedAlert(
             id=match.id,
             team=team,
-            since=notice.since or 0.0,
-            news_at=notice.began_at,
+            since=notice.clock.since or 0.0,
+            news_at=notice.clock.began_at,
             occurrence=match.occurrence,
             worst_state=match.state,
             urgency=match.urgency,
-            is_reported=notice.is_reported and not team,
+            is_reported=notice.updates.is_reported and not team,
         )
 
     def _adopt_paused_check(self, at: float) -> None:
         """Keep the clock of a plain check that has just recovered, so that its failures add up if it returns."""
         notice = self._notice
-        if notice.break_at is not None and at < notice.break_at + RECOVERY_TIME:
-            tracked = self._adopt(AlertMatch("", notice.worst_state), "")
-            tracked.break_at, tracked.was_due = notice.break_at, notice.was_due
+        if notice.clock.break_at is not None and at < notice.clock.break_at + RECOVERY_TIME:
+            tracked = self._adopt(AlertMatch("", notice.clock.worst_state), "")
+            tracked.break_at, tracked.was_due = notice.clock.break_at, notice.waits.was_due
             # If nobody was notified of the check, the next page lists it as ended and needs a text for it. The
             # check's output is no longer available if it belonged to an earlier alarm.
-            is_same_alarm = self._situation.alarm.created <= notice.break_at
+            is_same_alarm = self._situation.alarm.created <= notice.clock.break_at
             text = self._situation.alarm.initial_output if is_same_alarm else title_of(self._situation.alert)
-            tracked.text, tracked.observed_at = text[:MAX_TEXT], notice.break_at
+            tracked.text, tracked.observed_at = text[:MAX_TEXT], notice.clock.break_at
             self._by_id[""] = {"": tracked}
             notice.alerts.append(tracked)
 
@@ -207,7 +209,7 @@ class AlertClocks:
                 tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
             elif tracked.is_firing:
                 tracked.break_at = tracked.observed_at = at
-                steps = [self._notice.progress, *(run.progress for run in self._find_runs(tracked))]
+                steps = [self._notice.escalation.progress, *(run.progress for run in self._find_runs(tracked))]
                 tracked.progress = Progress.furthest(steps)
                 tracked.is_reported = tracked.is_reported or self._was_named_at_same_severity(tracked)
             if match.mute is not None and match.mute.reason == "maintenance" and tracked.mute is None:
@@ -296,7 +298,7 @@ class AlertClocks:
         """Continue at the alert's last step, if its escalation ended with its alarm or its group during its break."""
         runs = self._find_runs(tracked)
         if not runs:
-            self._notice.progress = Progress.furthest([self._notice.progress, tracked.progress])
+            self._notice.escalation.progress = Progress.furthest([self._notice.escalation.progress, tracked.progress])
         for run in runs:
             if run.escalates and run.started_at > (tracked.break_at or 0.0):
                 run.catch_up([tracked.progress])
@@ -307,10 +309,10 @@ class AlertClocks:
         tracked.changed_at = tracked.observed_at = at
 
     def _was_due_before(self, tracked: TrackedAlert, at: float) -> bool:
-        if not tracked.is_firing or tracked.mute is not None or not self._notice.armed:
+        if not tracked.is_firing or tracked.mute is not None or not self._notice.clock.armed:
             return False
         due_at = tracked.since + self._rule.act.after
-        start = max(due_at, self._notice.held_for_repair_until(due_at), tracked.observed_at)
+        start = max(due_at, self._notice.waits.held_for_repair_until(due_at), tracked.observed_at)
         period = self._rule.schedule.next(start)
         return period is not None and max(start, period.start) < at
 

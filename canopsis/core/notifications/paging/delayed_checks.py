@@ -26,7 +26,7 @@ HISTORY_AFTER = 86_400.0
 
 def measure_delayed_failures(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
     """Mark a problem as due for a report if it has ended, and was due by the times of its delayed checks."""
-    failures = {failure.alert_id: failure for failure in notice.delayed}
+    failures = {failure.alert_id: failure for failure in notice.clock.delayed}
     for change in situation.changes:
         at = change.checked_at or change.at
         if change.state is None or not (failures or change.at - at >= MIN_LAG):
@@ -49,7 +49,7 @@ def measure_delayed_failures(notice: Notice, rule: ActiveRule, situation: Situat
         for failure in [failure for failure in failures.values() if failure.break_at is None]:
             del failures[failure.alert_id]
             _note_if_due(notice, rule, failure, ended_at=situation.alarm.updated, now=situation.now)
-    notice.delayed = tuple(failures.values())[-MAX_ENDED_ALERTS:]
+    notice.clock.delayed = tuple(failures.values())[-MAX_ENDED_ALERTS:]
 
 
 def _read_alerts(change: AlarmChange, notice: Notice) -> Iterator[tuple[str, bool, float]]:
@@ -64,7 +64,7 @@ def _read_alerts(change: AlarmChange, notice: Notice) -> Iterator[tuple[str, boo
         yield match.id, fails, muted_until
     if not change.alerts and not notice.alerts:
         state = change.state or 0
-        fails = bool(state) and (change.matches(notice.rule) or is_no_better(state, notice.matched_state))
+        fails = bool(state) and (change.matches(notice.rule) or is_no_better(state, notice.clock.matched_state))
         yield "", fails, (change.pending_until or inf) if change.is_muted else 0.0
 
 
@@ -82,9 +82,10 @@ def _note_if_due(notice: Notice, rule: ActiveRule, failure: DelayedFailure, *, e
     due_at = max(failure.since + rule.act.after, failure.muted_until)
     period = rule.schedule.next(due_at)
     was_due = period is not None and max(due_at, period.start) < ended_at
-    is_held = not notice.armed or notice.unmuted_at is None or notice.repair is not None
+    is_held = not notice.clock.armed or notice.seen.unmuted_at is None or notice.waits.repair is not None
     if not was_due or is_held or now - ended_at > HISTORY_AFTER:
         return
-    notice.was_due, notice.delayed_seconds = True, max(notice.delayed_seconds, ended_at - failure.since)
+    notice.waits.was_due = True
+    notice.clock.delayed_seconds = max(notice.clock.delayed_seconds, ended_at - failure.since)
     for tracked in notice.alerts:
         tracked.was_due = tracked.was_due or tracked.id == failure.alert_id

@@ -116,9 +116,9 @@ class Escalator:
         self._news_at = max(self._news_times)
         """When the newest alert joined or got worse."""
         is_alarm_due = any(problem.alarm_id == notice.alarm_id for problem in problems)
-        self._began_at = notice.began_at if is_alarm_due else 0.0
+        self._began_at = notice.clock.began_at if is_alarm_due else 0.0
         """When the alarm's own problem began. Followers can keep an escalation going from one problem to the next."""
-        if is_alarm_due and (notice.unmuted_at or 0.0) > situation.alarm.failed_at:
+        if is_alarm_due and (notice.seen.unmuted_at or 0.0) > situation.alarm.failed_at:
             # They can also keep it going through a delay rule, whose end needs a page about the present failure.
             self._began_at = max(self._began_at, situation.alarm.failed_at)
         stayed_down_at = situation.alarm.updated + RECURRING_STAYED_DOWN_AFTER
@@ -186,8 +186,8 @@ class Escalator:
             # They keep their pages, so that the next gap in the rota does not wake them again.
             fallback = self._resolve(self._situation.directory.fallback)
             run.audience += [name for name in fallback.destinations if name not in self._responsible]
-        if self.reach is Reach.REACHED and self._owners not in self.notice.announced:
-            self.notice.announced.append(self._owners)
+        if self.reach is Reach.REACHED and self._owners not in self.notice.escalation.announced:
+            self.notice.escalation.announced += (self._owners,)
 
         run.obstacles = tuple(self.obstacles)
         for message in self._messages:
@@ -279,7 +279,9 @@ class Escalator:
         if page.severity < self._severity:
             return True
         # The page may have been about another alert, which has ended or improved since.
-        was_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity or page.at < self.notice.worsened_at
+        was_milder = (
+            0 < WEIGHTS[self.notice.updates.last_state or 0] < self._severity or page.at < self.notice.seen.worsened_at
+        )
         if not was_milder or page.at >= self._news_at:
             return False
         # The alerts that have joined since the page are left to the summary.
@@ -584,7 +586,7 @@ class Escalator:
             unreachable=tuple(label for label in unreachable if label not in unanswered),
             next_at=next_at if next_to else None,
             next_to=next_to,
-            former_cause=self.notice.cause_name if occasion == "left_group" else "",
+            former_cause=self.notice.group.cause_name if occasion == "left_group" else "",
         )
 
     # Who has been reached
@@ -640,8 +642,7 @@ class Escalator:
     def _note_audience(self, addresses: Sequence[str], audience: Audience) -> None:
         """Record an escalation's recipients and delivery problems. Set timers for handovers and delivery timeouts."""
         notice = self.notice
-        notice.addresses += [address for address in addresses if address not in notice.addresses]
-        notice.owners += [owner for owner in self._owners if owner not in notice.owners]
+        notice.escalation.include(addresses=addresses, owners=self._owners)
         notice.wake_by(audience.valid_until)
         for name, destination in audience.destinations.items():
             if name not in self._responsible:

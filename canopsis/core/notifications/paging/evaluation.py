@@ -38,20 +38,20 @@ class Evaluation:
         # An alarm that is itself grouped has no followers. Stored notices that still point to it are out of date.
         can_have_followers = rule.act.mode is Mode.PAGING and situation.alarm.cause is None
         self.followers = followers if can_have_followers else ()
-        self.was_follower = bool(notice.under)
+        self.was_follower = bool(notice.group.under)
         self.after = min(rule.act.after, FLAPPING_DELAY) if situation.is_flapping else rule.act.after
         self.alerts = AlertProblems(notice, rule.act, situation, after=self.after) if notice.alerts else None
         self.awaits_alert = self.alerts is not None and self.alerts.awaits_return
         self.interrupted: list[EscalationRun] = []
-        self._muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
+        self._muted_since = 0.0 if notice.group.problem is None else notice.group.problem.muted_at
 
     @property
     def due_at(self) -> float | None:
         """When the alarm will have outlasted the rule's delay. None while it is OK or does not match the rule."""
         notice = self.notice
-        if notice.since is None or notice.break_at is not None:
+        if notice.clock.since is None or notice.clock.break_at is not None:
             return None
-        return notice.since + self.after if self.alerts is None else self.alerts.due_at
+        return notice.clock.since + self.after if self.alerts is None else self.alerts.due_at
 
     @property
     def muted_at(self) -> float | None:
@@ -66,17 +66,17 @@ class Evaluation:
             alarm_id=self.situation.alarm.id,
             name=title_of(self.situation.alert),
             owners=owners_of(self.situation.alert),
-            severity=notice.severity,
+            severity=notice.seen.severity,
             due_at=self.due_at or 0.0,
             joined_at=joined_at,
-            changed_at=max(joined_at, notice.worsened_at),
+            changed_at=max(joined_at, notice.seen.worsened_at),
             muting=muting,
             muted_at=0.0 if muting is Muting.NONE else self._muted_since or self.situation.now,
-            progress=notice.progress,
-            owed_until=notice.owed_until,
+            progress=notice.escalation.progress,
+            owed_until=notice.waits.owed_until,
             # If people already know of a follower, its group is paged without waiting for the cause, so that the next
             # step is not delayed. A follower with ``progress`` keeps its step's time, and does not need this.
-            known_to=() if notice.progress else notice.known_to,
+            known_to=() if notice.escalation.progress else notice.group.known_to,
         )
 
     def relevant_owners(self, owners: Owners) -> Owners:
@@ -91,11 +91,13 @@ class Evaluation:
         for problem in problems:
             if problem.progress is None:
                 continue
-            was_paged_here = problem.joined_at <= paged_at and self.relevant_owners(problem.owners) in notice.announced
+            was_paged_here = (
+                problem.joined_at <= paged_at and self.relevant_owners(problem.owners) in notice.escalation.announced
+            )
             if problem.alarm_id == self.situation.alarm.id or not was_paged_here:
                 yield problem.progress
 
     def awaits_shift(self, run: EscalationRun) -> bool:
         """Whether the rule's hours have ended before anybody was on call for a step of an escalation."""
-        is_failing = self.notice.is_failing or any(not follower.muting for follower in self.followers)
+        is_failing = self.notice.clock.is_failing or any(not follower.muting for follower in self.followers)
         return is_failing and bool(run.gaps) and not self.rule.is_active(self.situation.now)

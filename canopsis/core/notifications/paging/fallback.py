@@ -42,14 +42,14 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
         if run.unreached_since is None:
             run.unreached_since = now
         # The deadline spans all steps and handovers, so that several slow ones in a row cannot postpone the marker.
-        deadline = run.unreached_since + max(DELIVERY_TIMEOUT - escalator.notice.waited, MIN_DELIVERY_WAIT)
+        deadline = run.unreached_since + max(DELIVERY_TIMEOUT - escalator.notice.waits.waited, MIN_DELIVERY_WAIT)
         may_still_reach = not _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED, Reach.IN_FLIGHT))
         run.unnotified = run.unnotified or not may_still_reach or now >= deadline
         if not run.unnotified:
             escalator.notice.wake_by(deadline)
             continue
 
-        escalator.notice.has_marks = True
+        escalator.notice.escalation.has_marks = True
         reason = escalator.obstacles[0].reason if escalator.obstacles else "delayed"
         mark = UnnotifiedMark(
             since=run.unreached_since, rule=escalator.notice.rule, reason=reason, via=situation.alarm.id
@@ -83,7 +83,8 @@ def _uncovered_alarms(
     alarm_ids = {problem.alarm_id for problem in problems} - situation.taken_over
 
     # If another rule pages for this alarm through its cause, the escalation of the cause decides.
-    if any(notice.problem is not None and notice.problem.muting is Muting.NONE for notice in situation.notices):
+    grouped = (notice.group.problem for notice in situation.notices)
+    if any(problem is not None and problem.muting is Muting.NONE for problem in grouped):
         alarm_ids.discard(situation.alarm.id)
     return alarm_ids
 
@@ -92,10 +93,10 @@ def _left_uncovered(problems: Sequence[Problem], *, of: Escalator, by: Escalator
     """Return the problems of the escalation ``of`` that the pages of the escalation ``by`` do not cover."""
     # The other rule's page may be older than a problem, or than a worse state that it does not report.
     misses_worse_state = of.rule.reports_worse and not by.rule.reports_worse
-    began_later = of.notice.began_at > by.notice.began_at
+    began_later = of.notice.clock.began_at > by.notice.clock.began_at
     outdated: set[Problem] = set()
     if by.reach is Reach.REACHED and (misses_worse_state or began_later):
-        outdated.update(by.unreported_problems([*problems, *by.problems], since=of.notice.began_at))
+        outdated.update(by.unreported_problems([*problems, *by.problems], since=of.notice.clock.began_at))
 
     paged: dict[str, list[Problem]] = {}
     for problem in (problem for problem in by.problems if problem not in outdated):

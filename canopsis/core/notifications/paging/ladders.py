@@ -35,7 +35,7 @@ def apply_results(
     recipient.ladder = ladder = structs.replace(ladder, sent=sent)
     if ladder.is_delivered:
         return DeliveryResult.DELIVERED
-    may_try_more = bool(ladder.waiting or ladder.reserve) and (recipient.is_current or notice.past is not None)
+    may_try_more = bool(ladder.waiting or ladder.reserve) and (recipient.is_current or notice.updates.past is not None)
     if may_try_more or any(rung.result is DeliveryResult.PENDING for rung in sent):
         return DeliveryResult.PENDING
     return DeliveryResult.FAILED
@@ -150,7 +150,7 @@ class _LadderSender:
         is_past = ladder.context.past is not None
         awaits_response = not is_past and recipient.is_current and any(run.escalates for run in runs)
         # For an acknowledged or a past problem, one delivered message is enough.
-        awaits_delivery = not ladder.is_delivered and (bool(runs) or (is_past and notice.past is not None))
+        awaits_delivery = not ladder.is_delivered and (bool(runs) or (is_past and notice.updates.past is not None))
         if not awaits_response and not awaits_delivery:
             return
         if not is_past:
@@ -213,7 +213,7 @@ class _LadderSender:
 
     def _withdraw_if_needless(self, name: str, ladder: Ladder) -> None:
         """Stop retrying a channel once the page has arrived on another, and the person is no longer being paged."""
-        runs = (run for notice in self._situation.notices if not notice.has_ended for run in notice.runs)
+        runs = (run for notice in self._situation.notices if not notice.updates.has_ended for run in notice.runs)
         if ladder.is_delivered and not any(name in run.audience for run in runs):
             pending = (rung for rung in ladder.sent if rung.result is DeliveryResult.PENDING)
             own = (rung for rung in pending if rung.notification_id == notification_id(ladder.page_id, rung.channel))
@@ -231,7 +231,7 @@ class _LadderSender:
     def _first_contact_channels(self, notice: Notice, update: OutgoingMessage) -> Iterable[str]:
         """Choose where to inform somebody who was never paged, such as an assignee."""
         person = self._person_of(notice.ensure_recipient(update.destination))
-        state = worst_state(self._situation.alert) or notice.worst_state
+        state = worst_state(self._situation.alert) or notice.clock.worst_state
         # A voice receiver ignores an update, and a pager would open an incident for it.
         unsuitable = {*self._directory.voice_receivers, *self._directory.tracking}
         matching = list(self._matching_channels(person, state, without=unsuitable))

@@ -39,9 +39,9 @@ def convert_notice(document: Mapping[str, Any], last_messages: Mapping[str, str]
 
     ``last_messages`` maps each destination to the id of its newest outbox entry.
     """
-    notice = msgspec.convert({**document, "phase": Phase.CLOSED if document.get("over") else Phase.WAITING}, Notice)
-    if notice.under:
-        notice.problem = convert_problem(document)
+    notice = Notice.from_document({**document, "phase": Phase.CLOSED if document.get("over") else Phase.WAITING})
+    if notice.group.under:
+        notice.group.problem = convert_problem(document)
 
     notified: list[str] = document.get("told", [])
     notified_at: float = document.get("told_at") or 0.0
@@ -49,7 +49,7 @@ def convert_notice(document: Mapping[str, Any], last_messages: Mapping[str, str]
     # The old format does not record a group's severity. Assuming the worst avoids a repeated page, and loses nothing: a
     # worse state is still reported as an update.
     severity = max(WEIGHTS)
-    notice.severity = WEIGHTS[notice.last_state or 0]
+    notice.seen.severity = WEIGHTS[notice.updates.last_state or 0]
 
     for name in notified:
         page = Page(notification_id=last_messages.get(name, ""), at=notified_at, severity=severity, step=step)

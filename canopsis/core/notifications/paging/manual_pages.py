@@ -102,7 +102,7 @@ def advance_requests(
             elif seconds_on_call := _find_seconds_on_call(request, situation):
                 run.later_steps = ((seconds_on_call, SECOND_AFTER),)
             notice.runs.append(run)
-            notice.waited = 0.0
+            notice.waits.waited = 0.0
         else:
             _send_once(notice, request, situation)
 
@@ -190,8 +190,8 @@ def _take_new_requests(
 ) -> Iterator[tuple[str, PageRequest]]:
     """Yield each request with the id of its event, and only once, although a crash can deliver a change twice."""
     for change in situation.changes:
-        if change.request is not None and change.request.kind in kinds and change.event_id not in notice.events:
-            notice.events = [*notice.events, change.event_id][-MAX_REMEMBERED_EVENTS:]
+        if change.request is not None and change.request.kind in kinds and change.event_id not in notice.updates.events:
+            notice.updates.events = (*notice.updates.events, change.event_id)[-MAX_REMEMBERED_EVENTS:]
             yield change.event_id, change.request
 
 
@@ -226,7 +226,7 @@ def _addresses_of(assignee: str, directory: Directory) -> list[str]:
 
 def find_next_step(alarm_id: str, notices: Sequence[Notice], rules: Mapping[str, ActiveRule]) -> list[str]:
     """Return the addresses of each rule's next escalation step. ``notices`` are those of the alarm and of its cause."""
-    paged = {address for notice in notices for address in notice.addresses}
+    paged = {address for notice in notices for address in notice.escalation.addresses}
     of_running: list[str] = []
     of_stopped: list[str] = []
     for notice in notices:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from datetime import datetime
 from enum import StrEnum
 from math import inf
 from typing import Any, NamedTuple
@@ -85,7 +86,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
         alert_id: Set if the problem is one alert of the alarm that is paged.
         news_at: Pages from before this time do not cover that alert.
         other_teams: For a follower, the problems of those of its alerts that have other recipients.
-        owed_until: As in ``Notice``.
+        owed_until: As in ``WaitState``.
     """
 
     alarm_id: str
@@ -121,7 +122,8 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     Attributes:
         team: The alert's own team, or empty for that of its entity.
-        since, break_at, observed_at, matched_state, worst_state, was_due: As in ``Notice``.
+        since, break_at, observed_at, matched_state, worst_state: As in ``ProblemClock``.
+        was_due: As in ``WaitState``.
         occurrence, count: As in ``Alert``.
         urgency: The highest rank that its priority has had.
         joined_at: When it began to match, or started again.
@@ -181,7 +183,7 @@ class DelayedFailure(msgspec.Struct, frozen=True, omit_defaults=True):
     """The failure of an alert whose checks were delayed. Its times are those of the source.
 
     Attributes:
-        since, break_at: As in ``Notice``.
+        since, break_at: As in ``ProblemClock``.
         lag: The seconds by which its start was delayed.
         muted_until: The end of a delay rule's wait, or 0.
     """
@@ -382,55 +384,173 @@ class LogEntry(msgspec.Struct, frozen=True, omit_defaults=True):
     happened: tuple[str, ...] = ()
 
 
+class ProblemClock(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 1: how long the problem has lasted. The next alarm of a check that fails again continues it.
+
+    Attributes:
+        armed: Whether the alarm has had a change that the rule pages for. Until then, the rule does not page.
+        began_at: When the problem began, which may have been under an earlier alarm.
+        since: The same, moved forward by the length of each short recovery.
+        break_at: When the alarm turned OK or stopped matching. None once the problem is back.
+        observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
+        matched_state: The state in which the alarm last matched the rule.
+        worst_state: The worst state of the problem.
+        matched_texts: The output with which it last matched, by field, if the rule reads that.
+        delayed: The failures whose checks were delayed. See ``delayed_checks``.
+        delayed_seconds: How long the longest of them lasted, once it has ended.
+    """
+
+    armed: bool = False
+    began_at: float = 0.0
+    since: float | None = None
+    break_at: float | None = None
+    observed_at: float = 0.0
+    matched_state: int = 0
+    worst_state: int = 0
+    matched_texts: dict[str, str] | None = None
+    delayed: tuple[DelayedFailure, ...] = ()
+    delayed_seconds: float = 0.0
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the rule currently treats the alarm as failing, rather than as recovered or not matching."""
+        return self.since is not None and self.break_at is None
+
+    @property
+    def ends_at(self) -> float:
+        """When the alarm's recovery becomes final. Infinity while it is still failing, and 0 if it never failed."""
+        if self.since is None:
+            return 0.0
+        return inf if self.break_at is None else self.break_at + RECOVERY_TIME
+
+
+class LastSeen(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 1: the severity and the mutes of this alarm, to recognise when it gets worse or is unmuted.
+
+    Attributes:
+        severity: The rank of the alarm's state when it was last seen. Higher is worse.
+        group_muted_at: When its cause was muted, if the alarm has improved since without becoming OK.
+        group_muted_severity: Its severity before that improvement. A return to it does not count as getting worse.
+        unmuted_at: When the alarm's last mute ended. None while it is muted.
+    """
+
+    severity: int = 0
+    worsened_at: float = 0.0
+    group_muted_at: float | None = None
+    group_muted_severity: int = 0
+    unmuted_at: float | None = 0.0
+
+
+class WaitState(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 2: whether a page is owed, and what has delayed it.
+
+    Attributes:
+        was_due: Whether the problem has been due for a page, and nobody has muted it since.
+        owed_until: Its first page fell due within the rule's hours, and may start outside them until this time.
+        waited: The seconds for which the problem has already waited for deliveries, before the current wait.
+        repair: The automatic repair that delays, or delayed, the first page.
+    """
+
+    was_due: bool = False
+    owed_until: float = 0.0
+    waited: float = 0.0
+    repair: RepairHold | None = None
+
+    def held_for_repair_until(self, due_at: float) -> float:
+        """Return when a page that is due at ``due_at`` stops waiting for a repair, or 0 if there is none."""
+        return 0.0 if self.repair is None else min(self.repair.until, due_at + MAX_HOLD)
+
+
+class GroupState(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 3: the alarm's place in a group, whose cause pages the people who are responsible for it.
+
+    Attributes:
+        regrouped: When the alarm last joined or left a group.
+        under: The id of the ``Notice`` of this alarm's root cause, while pages about the root cause cover this alarm.
+        problem: A summary of this alarm, used to decide whom to page about its group.
+        last_cause_id: The id of its root cause when it was last processed, even if it was not due then.
+        cause_name: The name of the root cause, kept so that a message can say which group the alarm has left.
+        known_to: The destinations that were notified of the problem or of one of its causes.
+    """
+
+    regrouped: float = 0.0
+    under: str = ""
+    problem: Problem | None = None
+    last_cause_id: str = ""
+    cause_name: str = ""
+    known_to: tuple[str, ...] = ()
+
+
+class EscalationState(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stages 4 and 5: what outlasts a single ``EscalationRun``.
+
+    Attributes:
+        progress: How far the escalation had come under an earlier alarm or cause. The next one continues from there.
+        announced: The team, owner and assignee of each escalation that has reached somebody.
+        addresses: The addresses of all escalation steps reached so far. Updates go to whoever is on call for them.
+        owners: The owners of all escalations so far, for resolving ``addresses``.
+        has_marks: Whether this rule may have left a "nobody notified" marker on an alarm.
+    """
+
+    progress: Progress | None = None
+    announced: tuple[tuple[str, ...], ...] = ()
+    addresses: tuple[str, ...] = ()
+    owners: tuple[str, ...] = ()
+    has_marks: bool = False
+
+    def include(self, *, addresses: Iterable[str] = (), owners: Iterable[str] = ()) -> None:
+        self.addresses += tuple(address for address in addresses if address not in self.addresses)
+        self.owners += tuple(owner for owner in owners if owner not in self.owners)
+
+
+class UpdateState(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 6: what the recipients know already.
+
+    Attributes:
+        is_reported: Whether a message about the problem or its cause has reached anybody.
+        past: The problem that is being reported as past, until that report has reached somebody.
+        has_ended: Whether the recipients have been sent the resolution.
+        on_call: The destinations that were on call when the alarm was last looked at.
+        last_state: The alarm's state in the last message.
+        events: The ids of the last events reported, to recognise a change that arrives twice.
+    """
+
+    is_reported: bool = False
+    past: PastProblem | None = None
+    has_ended: bool = False
+    on_call: tuple[str, ...] | None = None
+    last_state: int | None = msgspec.field(name="state", default=None)
+    events: tuple[str, ...] = ()
+
+
+class OutboxState(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """Stage 7: the rule's messages on their way into the outbox.
+
+    Attributes:
+        count: How many messages the rule has queued. The id of each message derives from its number.
+        sending: Copies of new outgoing messages, so that they can still be queued after a crash.
+        withdrawing: The ids of outdated messages, so that they can still be withdrawn after a crash.
+    """
+
+    count: int = 0
+    sending: tuple[dict[str, Any], ...] = ()
+    withdrawing: tuple[str, ...] = ()
+
+
+_PARTS = ("clock", "seen", "waits", "group", "escalation", "updates", "outbox")
+
+
 class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     """The stored state of one notification rule for one alarm: who was notified, and what is due next.
 
     Attributes:
         wake_at: When the next timer is due.
         signature: That of its rule, if the rule pages.
-        armed: Whether the alarm has had a change that the rule pages for. Until then, the rule does not page.
-        began_at: When the problem began, which may have been under an earlier alarm.
-        since: The same, moved forward by the length of each short recovery.
-        break_at: When the alarm turned OK or stopped matching. None once the problem is back.
-        observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
-        severity: The rank of the alarm's state when it was last seen. Higher is worse.
-        group_muted_at: When its cause was muted, if the alarm has improved since without becoming OK.
-        group_muted_severity: Its severity before that improvement. A return to it does not count as getting worse.
-        matched_state: The state in which the alarm last matched the rule.
-        matched_texts: The output with which it last matched, by field, if the rule reads that.
-        worst_state: The worst state of the problem.
-        unmuted_at: When the alarm's last mute ended. None while it is muted.
-        waited: The seconds for which the problem has already waited for deliveries, before the current wait.
-        repair: The automatic repair that delays, or delayed, the first page.
-        delayed: The failures whose checks were delayed. See ``delayed_checks``.
-        delayed_seconds: How long the longest of them lasted, once it has ended.
-        was_due: Whether the problem has been due for a page, and nobody has muted it since.
-        owed_until: Its first page fell due within the rule's hours, and may start outside them until this time.
-        is_reported: Whether a message about the problem or its cause has reached anybody.
-        past: The problem that is being reported as past, until that report has reached somebody.
-        progress: How far the escalation had come under an earlier alarm or cause. The next one continues from there.
-        known_to: The destinations that were notified of the problem or of one of its causes.
         is_recurring: Whether the problem began under an earlier alarm.
         entity_id: Set when the alarm is resolved, so that the entity's next alarm can continue the problem.
-        has_ended: Whether the recipients have been sent the resolution.
-        on_call: The destinations that were on call when the alarm was last looked at.
-        regrouped: When the alarm last joined or left a group.
-        under: The id of the ``Notice`` of this alarm's root cause, while pages about the root cause cover this alarm.
-        problem: A summary of this alarm, used to decide whom to page about its group.
-        last_cause_id: The id of its root cause when it was last processed, even if it was not due then.
-        cause_name: The name of the root cause, kept so that a message can say which group the alarm has left.
         alerts: The alerts that match the rule, and those that have ended recently or still need a report.
         runs: The active and paused escalations.
-        announced: The team, owner and assignee of each escalation that has reached somebody.
-        addresses: The addresses of all escalation steps reached so far. Updates go to whoever is on call for them.
-        owners: The owners of all escalations so far, for resolving ``addresses``.
-        has_marks: Whether this rule may have left a "nobody notified" marker on an alarm.
-        last_state: The alarm's state in the last message.
-        count: How many messages the rule has queued. The id of each message derives from its number.
-        events: The ids of the last events reported, to recognise a change that arrives twice.
         log: The rule's decisions, for ``canopsis why``.
-        sending: Copies of new outgoing messages, so that they can still be queued after a crash.
-        withdrawing: The ids of outdated messages, so that they can still be withdrawn after a crash.
     """
 
     id: str = msgspec.field(name="_id")
@@ -439,65 +559,36 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     phase: Phase
     wake_at: float | None = None
     signature: str = ""
-
-    armed: bool = False
-    began_at: float = 0.0
-    since: float | None = None
-    break_at: float | None = None
-    observed_at: float = 0.0
-    severity: int = 0
-    worsened_at: float = 0.0
-    group_muted_at: float | None = None
-    group_muted_severity: int = 0
-    matched_state: int = 0
-    worst_state: int = 0
-    matched_texts: dict[str, str] | None = None
-    unmuted_at: float | None = 0.0
-    waited: float = 0.0
-    repair: RepairHold | None = None
-    delayed: tuple[DelayedFailure, ...] = ()
-    delayed_seconds: float = 0.0
-
-    was_due: bool = False
-    owed_until: float = 0.0
-    is_reported: bool = False
-    past: PastProblem | None = None
-    progress: Progress | None = None
-    known_to: tuple[str, ...] = ()
     is_recurring: bool = False
     entity_id: str = ""
-    has_ended: bool = False
-    on_call: tuple[str, ...] | None = None
-
-    regrouped: float = 0.0
-    under: str = ""
-    problem: Problem | None = None
-    last_cause_id: str = ""
-    cause_name: str = ""
 
     alerts: list[TrackedAlert] = msgspec.field(default_factory=list)
     runs: list[EscalationRun] = msgspec.field(default_factory=list)
     recipients: list[Recipient] = msgspec.field(default_factory=list)
-    announced: list[tuple[str, ...]] = msgspec.field(default_factory=list)
-    addresses: list[str] = msgspec.field(default_factory=list)
-    owners: list[str] = msgspec.field(default_factory=list)
-    has_marks: bool = False
-
-    last_state: int | None = msgspec.field(name="state", default=None)
-    count: int = 0
-    events: list[str] = msgspec.field(default_factory=list)
     log: list[LogEntry] = msgspec.field(default_factory=list)
-    sending: list[dict[str, Any]] = msgspec.field(default_factory=list)
-    withdrawing: tuple[str, ...] = ()
 
-    @property
-    def is_failing(self) -> bool:
-        """Whether the rule currently treats the alarm as failing, rather than as recovered or not matching."""
-        return self.since is not None and self.break_at is None
+    clock: ProblemClock = msgspec.field(default_factory=ProblemClock)
+    seen: LastSeen = msgspec.field(default_factory=LastSeen)
+    waits: WaitState = msgspec.field(default_factory=WaitState)
+    group: GroupState = msgspec.field(default_factory=GroupState)
+    escalation: EscalationState = msgspec.field(default_factory=EscalationState)
+    updates: UpdateState = msgspec.field(default_factory=UpdateState)
+    outbox: OutboxState = msgspec.field(default_factory=OutboxState)
 
-    def held_for_repair_until(self, due_at: float) -> float:
-        """Return when a page that is due at ``due_at`` stops waiting for a repair, or 0 if there is none."""
-        return 0.0 if self.repair is None else min(self.repair.until, due_at + MAX_HOLD)
+    @staticmethod
+    def from_document(document: Mapping[str, Any]) -> Notice:
+        # Each part takes its own fields from the document, and ignores the others.
+        return msgspec.convert({**document, **dict.fromkeys(_PARTS, document)}, Notice)
+
+    def to_document(self) -> dict[str, Any]:
+        """Return the stored form. It is flat, because the senders of earlier releases read it during an upgrade."""
+        document: dict[str, Any] = msgspec.to_builtins(self, builtin_types=(bytes, datetime))
+        for part in _PARTS:
+            document |= document.pop(part)
+        return document
+
+    def furthest_progress(self) -> Progress | None:
+        return Progress.furthest([self.escalation.progress, *(run.progress for run in self.runs)])
 
     def find_recipient(self, name: str) -> Recipient | None:
         return next((recipient for recipient in self.recipients if recipient.name == name), None)
@@ -517,7 +608,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     def stop_waiting(self, run: EscalationRun, now: float) -> None:
         """Stop timing how long an escalation has been unable to reach anybody, and add that time to ``waited``."""
         if run.unreached_since is not None:
-            self.waited += now - run.unreached_since
+            self.waits.waited += now - run.unreached_since
             run.unreached_since = None
 
     def pause_runs(self, runs: Iterable[EscalationRun], now: float) -> None:
@@ -540,7 +631,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     def close(self) -> None:
         self.phase, self.wake_at = Phase.CLOSED, None
-        self.under, self.problem = "", None
+        self.group.under, self.group.problem = "", None
 
     def wake_by(self, time: float) -> None:
         """Schedule the next evaluation of this rule and alarm for ``time``, unless an earlier one is scheduled."""
@@ -568,18 +659,14 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             alerts=[*map(replace, self.alerts)],
             runs=[replace(run, audience=list(run.audience)) for run in self.runs],
             recipients=[replace(recipient) for recipient in self.recipients],
-            announced=list(self.announced),
-            addresses=list(self.addresses),
-            owners=list(self.owners),
-            events=list(self.events),
             log=list(self.log),
-            sending=list(self.sending),
+            **{part: replace(getattr(self, part)) for part in _PARTS},
         )
 
 
 def notified_destinations(notices: Iterable[Notice]) -> set[str]:
     """Return the destinations that were sent a page or an update, and not the end of the problem."""
-    recipients = (recipient for notice in notices if not notice.has_ended for recipient in notice.recipients)
+    recipients = (recipient for notice in notices if not notice.updates.has_ended for recipient in notice.recipients)
     return {recipient.name for recipient in recipients if recipient.page is None or not recipient.page.is_past}
 
 

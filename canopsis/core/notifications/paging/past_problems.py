@@ -22,7 +22,6 @@ from canopsis.core.notifications.paging.notice import (
     TrackedAlert,
     alarm_id_of,
 )
-from canopsis.core.notifications.paging.problem_clock import ends_at
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.recipients.directory import Destination
 from canopsis.core.notifications.rule import BY_HAND, CompiledRule
@@ -32,16 +31,16 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
     """Set ``notice.is_reported`` if a page about the alarm, or about its root cause, has been delivered."""
     if notice.alerts and situation.cause_notices:
         _note_alerts_covered_by_cause(notice, situation)
-    if notice.since is None or notice.is_reported:
+    if notice.clock.since is None or notice.updates.is_reported:
         return
-    joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
-    about_alarm = any(page.at >= notice.began_at for page in _delivered_pages(situation.notices))
+    joined_at = situation.joined_at(notice) or (0.0 if notice.group.problem is None else notice.group.problem.joined_at)
+    about_alarm = any(page.at >= notice.clock.began_at for page in _delivered_pages(situation.notices))
     # Pages about a former root cause cover this alarm only if this rule had grouped the alarm under that cause.
-    cause_ids = {alarm_id_of(notice.under), "" if situation.cause is None else situation.cause.id}
+    cause_ids = {alarm_id_of(notice.group.under), "" if situation.cause is None else situation.cause.id}
     cause_notices = [other for other in situation.cause_notices if other.alarm_id in cause_ids]
     about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))
     # A page about the cause does not cover a follower that had recovered without needing one.
-    notice.is_reported = about_alarm or (about_cause and (notice.is_failing or notice.was_due))
+    notice.updates.is_reported = about_alarm or (about_cause and (notice.clock.is_failing or notice.waits.was_due))
 
 
 def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
@@ -49,7 +48,7 @@ def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
         pages = {recipient.name: recipient.delivered for recipient in of_cause.recipients if recipient.delivered}
         unreported = (tracked for tracked in notice.alerts if not tracked.is_reported)
         for tracked in (tracked for tracked in unreported if tracked.is_firing or tracked.was_due):
-            owners, joined_at = set(situation.owners_of_alert(tracked)), max(tracked.joined_at, notice.regrouped)
+            owners, joined_at = set(situation.owners_of_alert(tracked)), max(tracked.joined_at, notice.group.regrouped)
             audience = (name for run in of_cause.runs if owners.issuperset(run.owners or ()) for name in run.audience)
             if paged := [name for name in audience if name in pages and pages[name].covers_joining(joined_at)]:
                 tracked.is_reported, tracked.paged = True, tuple(dict.fromkeys((*tracked.paged, *paged)))
@@ -65,26 +64,28 @@ def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
 
 
 def past_problem_of(notice: Notice) -> PastProblem:
-    seconds = (notice.break_at or 0.0) - (notice.since or 0.0)
-    return PastProblem(notice.worst_state, max(notice.delayed_seconds, seconds))
+    clock = notice.clock
+    seconds = (clock.break_at or 0.0) - (clock.since or 0.0)
+    return PastProblem(clock.worst_state, max(clock.delayed_seconds, seconds))
 
 
 def begin_report(notice: Notice, situation: Situation) -> None:
     """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
-    if notice.is_failing and notice.past is not None:
+    clock, updates = notice.clock, notice.updates
+    if clock.is_failing and updates.past is not None:
         # The alarm is failing again, so a page replaces the report. Keep ``was_due``, so that the report is still sent
         # if the alarm recovers before that page.
-        notice.past, notice.was_due = None, True
-    needs_report = notice.was_due and not notice.is_reported
-    if notice.is_failing or not (needs_report or (notice.past is None and _unreported_alerts(notice))):
+        updates.past, notice.waits.was_due = None, True
+    needs_report = notice.waits.was_due and not updates.is_reported
+    if clock.is_failing or not (needs_report or (updates.past is None and _unreported_alerts(notice))):
         return
     if notice.phase is Phase.NOTIFYING:
         return  # The pages for its followers name it. A report would replace them, and they would be sent again.
-    if situation.alarm.open and situation.now < ends_at(notice):
-        notice.wake_by(ends_at(notice))
+    if situation.alarm.open and situation.now < clock.ends_at:
+        notice.wake_by(clock.ends_at)
         return
 
-    notice.was_due = False
+    notice.waits.was_due = False
     if not _is_reported_with_cause(notice, situation):
         _begin(notice, past_problem_of(notice), situation)
     else:
@@ -101,7 +102,7 @@ def _finish_alerts(notice: Notice) -> None:
 
 
 def _begin(notice: Notice, past: PastProblem, situation: Situation) -> None:
-    notice.past = past
+    notice.updates.past = past
     for recipient in notice.recipients:
         withdraw_pages(recipient, situation)
 
@@ -113,15 +114,15 @@ def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
     if cause is None or of_cause is None:
         return False
     # The report must also go to the follower's own team.
-    new_owners = [owner for owner in situation.find_owners(notice.alerts) if owner not in of_cause.owners]
-    of_cause.owners += new_owners
-    if of_cause.was_due and not of_cause.is_reported:
+    new_owners = [owner for owner in situation.find_owners(notice.alerts) if owner not in of_cause.escalation.owners]
+    of_cause.escalation.include(owners=new_owners)
+    if of_cause.waits.was_due and not of_cause.updates.is_reported:
         return True
 
     joined_at = situation.joined_at(notice)
     pages = (recipient.page for recipient in of_cause.recipients if recipient.page is not None)
     was_reported = not new_owners and any(page.is_past and page.covers_joining(joined_at) for page in pages)
-    if of_cause.past is not None or was_reported:
+    if of_cause.updates.past is not None or was_reported:
         return True
     if _is_failing(cause):
         return False
@@ -144,16 +145,19 @@ def withdraw_pages(recipient: Recipient, situation: Situation) -> None:
 
 def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) -> None:
     """Send the report of a past problem to each step in turn, and then to the fallback, until it reaches somebody."""
-    if notice.past is None or notice.phase is Phase.NOTIFYING:
+    updates = notice.updates
+    if updates.past is None or notice.phase is Phase.NOTIFYING:
         return
     # A cause that the rule never matched is reported only to the teams of its followers.
-    owners = notice.owners if notice.since is None else [*situation.find_owners(notice.alerts), *notice.owners]
-    if notice.is_reported and (unreported := _unreported_alerts(notice)):
+    owners: Sequence[str] = notice.escalation.owners
+    if notice.clock.since is not None:
+        owners = [*situation.find_owners(notice.alerts), *owners]
+    if updates.is_reported and (unreported := _unreported_alerts(notice)):
         owners = list(situation.find_owners(unreported))
     for addresses in (*(step.to for step in rule.steps), situation.directory.fallback):
         audience = situation.directory.audience(addresses, owners, situation.now)
         pages = {
-            name: send_report(notice, destination, notice.past, situation)
+            name: send_report(notice, destination, updates.past, situation)
             for name, destination in audience.destinations.items()
         }
         counting = [pages[name] for name in audience.counting]
@@ -165,7 +169,7 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
         if situation.now < deadline:
             notice.wake_by(deadline)
             return
-    notice.past = None
+    updates.past = None
     _finish_alerts(notice)
 
 
@@ -174,8 +178,9 @@ def cancel_report(notice: Notice, *, successor: Notice) -> list[str]:
 
     ``successor`` is the notice of the new alarm. It sends the report only if that alarm is not failing.
     """
-    if notice.past is not None:
-        successor.past, successor.owners, notice.past = notice.past, list(notice.owners), None
+    if notice.updates.past is not None:
+        successor.updates.past, notice.updates.past = notice.updates.past, None
+        successor.escalation.owners = notice.escalation.owners
     reports = (
         recipient.undelivered()
         for recipient in notice.recipients
@@ -199,7 +204,7 @@ def send_report(notice: Notice, destination: Destination, past: PastProblem, sit
         for recipient in situation.recipients_named(destination.name)
         if recipient.page and recipient.page.is_past
     )
-    page = next((report for report in reports if report.at >= (notice.break_at or 0.0)), None)
+    page = next((report for report in reports if report.at >= (notice.clock.break_at or 0.0)), None)
     if page is None:
         happened = (OPENED,) if situation.alarm.open else (OPENED, RESOLVED)
         context = MessageContext(occasion="problem", past=past)

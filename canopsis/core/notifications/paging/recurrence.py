@@ -6,42 +6,42 @@ stays OK, and each new alarm inherits who was notified, so that a service that k
 
 from __future__ import annotations
 
-from canopsis.core.notifications.paging.notice import Notice, Phase, Progress
-from canopsis.core.notifications.paging.problem_clock import ends_at
-from canopsis.core.notifications.verdicts import Verdict
+from msgspec import structs
 
-_CARRIED_OVER = (
-    *("armed", "began_at", "since", "break_at", "observed_at", "matched_state", "worst_state", "waited"),
-    *("is_reported", "announced", "progress", "alerts", "delayed", "delayed_seconds", "matched_texts", "owed_until"),
-)
-_CARRIED_OVER_WITH_RECIPIENTS = ("was_due", "runs", "addresses", "owners", "last_state", "on_call")
+from canopsis.core.notifications.paging.notice import Notice, Phase
+from canopsis.core.notifications.verdicts import Verdict
 
 
 def resolution_waits(notice: Notice, *, next_alarm_at: float | None, now: float) -> bool:
     """Whether to delay the "resolved" message of a closed alarm, because its check keeps failing again."""
     may_come_back = notice.is_recurring or next_alarm_at is not None
-    return may_come_back and not notice.has_ended and (next_alarm_at or now) < ends_at(notice)
+    return may_come_back and not notice.updates.has_ended and (next_alarm_at or now) < notice.clock.ends_at
 
 
 def continue_problem(earlier: Notice, notice: Notice) -> None:
     """Copy timers and escalation progress from a resolved alarm to the new alarm of a check that failed again."""
     # After a crash, the new notice can already be stored.
-    if notice.since is None:
+    if notice.clock.since is None:
         source = earlier.copy()
-        for name in _CARRIED_OVER if earlier.has_ended else _CARRIED_OVER + _CARRIED_OVER_WITH_RECIPIENTS:
-            setattr(notice, name, getattr(source, name))
+        notice.clock, notice.alerts = source.clock, source.alerts
+        notice.waits.waited, notice.waits.owed_until = source.waits.waited, source.waits.owed_until
+        notice.updates.is_reported = source.updates.is_reported
+        notice.escalation.announced = source.escalation.announced
         notice.is_recurring = True
-        notice.record(earlier.break_at or 0.0, Verdict("ok"))
-        if earlier.has_ended:
-            notice.progress = Progress.furthest([earlier.progress, *(run.progress for run in earlier.runs)])
+        notice.record(earlier.clock.break_at or 0.0, Verdict("ok"))
+        if earlier.updates.has_ended:
+            notice.escalation.progress = earlier.furthest_progress()
         else:
+            notice.runs, notice.waits.was_due = source.runs, source.waits.was_due
+            notice.escalation = structs.replace(source.escalation, has_marks=notice.escalation.has_marks)
+            notice.updates.last_state, notice.updates.on_call = source.updates.last_state, source.updates.on_call
             for recipient in source.recipients:
                 recipient.incident = recipient.incident or earlier.alarm_id
-                if earlier.unmuted_at is None:
+                if earlier.seen.unmuted_at is None:
                     # The earlier alarm was muted when it closed. The new one is not, so it needs a new page.
                     recipient.page = recipient.delivered = recipient.ladder = None
                 notice.recipients.append(recipient)
 
-    if not earlier.has_ended:
-        earlier.has_ended, earlier.runs = True, []
+    if not earlier.updates.has_ended:
+        earlier.updates.has_ended, earlier.runs = True, []
     earlier.phase = Phase.CLOSED

@@ -20,7 +20,6 @@ from canopsis.core.notifications.paging.notice import (
     Muting,
     Problem,
 )
-from canopsis.core.notifications.paging.problem_clock import ends_at
 from canopsis.core.notifications.paging.waits import MAX_CAUSE_WAIT
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.verdicts import Verdict
@@ -103,7 +102,7 @@ class Responsibilities:
             elif problem.muting is not Muting.BY_ITSELF:
                 team.acknowledged.append(problem)
 
-        is_in_break = not self._notice.is_failing and self._now < ends_at(self._notice)
+        is_in_break = not self._notice.clock.is_failing and self._now < self._notice.clock.ends_at
         if is_in_break and muted_at is None and (shared := teams.get(self._evaluation.relevant_owners(own.owners))):
             shared.cause_may_return = True
         return teams
@@ -130,7 +129,7 @@ class Responsibilities:
             # If its active alarms have only recovered, keep the escalation, and use it to announce acknowledged ones.
             if run is None:
                 run = self._start_run(owners, escalates=escalates)
-                notice.progress = None
+                notice.escalation.progress = None
             elif run.escalates != escalates and not _awaits_return(run, team):
                 run = self._replace_run(run, owners, team)
             run.paused_at = None
@@ -146,13 +145,13 @@ class Responsibilities:
     def deliver_single_pages(self, alerts: AlertProblems, runs: Collection[EscalationRun]) -> list[Escalator]:
         """Escalate until one page has named the alerts that ended early, or that another team acknowledged."""
         notice, now = self._notice, self._now
-        owed = alerts.find_acknowledged_by_others() if notice.armed and not self._alarm.with_cause else []
+        owed = alerts.find_acknowledged_by_others() if notice.clock.armed and not self._alarm.with_cause else []
         if owed and (off_hours := holds.check_schedule(self._rule, now)) and not runs:
             notice.wake_by(off_hours.until or inf)
             owed = []
         own = structs.replace(self._evaluation.own_problem(), joined_at=0.0)
         # The page about the cause also stands for the ended alerts of the same recipients.
-        through_cause = alerts.group_by_owners(alerts.find_due()) if notice.under else {}
+        through_cause = alerts.group_by_owners(alerts.find_due()) if notice.group.under else {}
         ended = [tracked for tracked in alerts.find_ended() if alerts.owners_of(tracked) not in through_cause]
         escalators = []
         for owners, group in alerts.group_by_owners([*owed, *ended]).items():
@@ -176,12 +175,12 @@ class Responsibilities:
     def _resume_returned_problem(self) -> None:
         """Resume an escalation that was paused by a recovery, if the alarm has failed again since, even briefly."""
         notice = self._notice
-        observed_at = {self._evaluation.relevant_owners(owners_of(self._situation.alert)): notice.observed_at}
+        observed_at = {self._evaluation.relevant_owners(owners_of(self._situation.alert)): notice.clock.observed_at}
         if self._alerts is not None:
             groups = self._alerts.group_by_owners(tracked for tracked in notice.alerts if tracked.mute is None)
             observed_at = {owners: max(tracked.observed_at for tracked in group) for owners, group in groups.items()}
         for run in notice.runs:
-            if run.owners is None or run.paused_at is None or run.started_at < notice.began_at:
+            if run.owners is None or run.paused_at is None or run.started_at < notice.clock.began_at:
                 continue
             # Other alerts can keep the notice's problem going after that of this escalation has ended.
             is_in_time = self._alerts is None or any(
@@ -193,7 +192,7 @@ class Responsibilities:
 
     def _has_expired(self, run: EscalationRun) -> bool:
         # While the sender was down, a problem can have ended and another begun.
-        began_at = self._notice.began_at
+        began_at = self._notice.clock.began_at
         is_for_earlier_problem = run.started_at < began_at and not self._followers
         if is_for_earlier_problem and run.paused_at is None:
             # A follower may have started the escalation. Keep it if it has since paged for the cause's own problem.
@@ -222,7 +221,7 @@ class Responsibilities:
 
         They need none if they were already notified, or if they also own the root cause, which is being handled.
         """
-        if owners in self._notice.announced:
+        if owners in self._notice.escalation.announced:
             return True
         # If somebody acknowledged the cause before its first page, the cause's own team needs no page.
         own = self._situation.find_owners([tracked for tracked in self._notice.alerts if tracked.is_firing])
@@ -251,7 +250,7 @@ class Responsibilities:
             occasion = "new_followers"
         elif self._evaluation.was_follower:
             occasion = "left_group"
-        elif escalates and owners in notice.announced:
+        elif escalates and owners in notice.escalation.announced:
             occasion = "resumed"
         run = EscalationRun(
             owners=owners,
@@ -274,8 +273,8 @@ class Responsibilities:
         notice, due_at, hours = self._notice, self._evaluation.due_at, self._rule.schedule.at(self._now)
         if due_at is None or notice.recipients:
             return self._now
-        due_at = max(due_at, notice.unmuted_at or 0.0, 0.0 if hours is None else hours.start)
-        was_paged_through_cause = bool(notice.known_to) and self._now > due_at + MAX_CAUSE_WAIT
+        due_at = max(due_at, notice.seen.unmuted_at or 0.0, 0.0 if hours is None else hours.start)
+        was_paged_through_cause = bool(notice.group.known_to) and self._now > due_at + MAX_CAUSE_WAIT
         if self._now < due_at or was_paged_through_cause:
             return self._now
         on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)

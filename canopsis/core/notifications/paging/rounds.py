@@ -28,7 +28,7 @@ from canopsis.core.notifications.paging.notice import (
 )
 from canopsis.core.notifications.paging.observation import observe_alarm
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
-from canopsis.core.notifications.paging.problem_clock import ends_at, track_queued_message
+from canopsis.core.notifications.paging.problem_clock import track_queued_message
 from canopsis.core.notifications.paging.recurrence import continue_problem, resolution_waits
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.paging.state_machine import (
@@ -142,7 +142,7 @@ def _was_ended_by_hand(alarm: Alarm) -> bool:
 
 
 def _last_cause_ids(notices: Iterable[Notice]) -> set[str]:
-    return {notice.last_cause_id for notice in notices if notice.last_cause_id}
+    return {notice.group.last_cause_id for notice in notices if notice.group.last_cause_id}
 
 
 class _Round:
@@ -266,12 +266,12 @@ class _Round:
         """Continue the escalation of an equal rule, so that renaming a rule pages nobody again."""
         rule = self._rules.get(rule_id)
         for other in self._notices[alarm_id].values():
-            is_escalating = other.id in self._stored and bool(other.under or other.phase is Phase.NOTIFYING)
+            is_escalating = other.id in self._stored and bool(other.group.under or other.phase is Phase.NOTIFYING)
             if rule is not None and is_escalating and other.signature == rule.act.signature:
-                under = other.under and notice_id(rule_id, alarm_id_of(other.under))
-                return structs.replace(
-                    other.copy(), id=notice_id(rule_id, alarm_id), rule=rule_id, under=under, sending=[]
-                )
+                notice = structs.replace(other.copy(), id=notice_id(rule_id, alarm_id), rule=rule_id)
+                notice.group.under = other.group.under and notice_id(rule_id, alarm_id_of(other.group.under))
+                notice.outbox.sending = ()
+                return notice
         return None
 
     def _load_groups(self, alarm_ids: Collection[str]) -> None:
@@ -283,10 +283,9 @@ class _Round:
             alarms = list(self._records.alarms(wanted))
             self._result.alarms |= {alarm.id: alarm for alarm in alarms}
             causes = {alarm.cause.alarm_id for alarm in alarms if alarm.cause is not None}
-            former = {
-                notice.under for alarm_id in wanted for notice in self._notices[alarm_id].values() if notice.under
-            }
-            causes |= {name for alarm_id in wanted for name in _last_cause_ids(self._notices[alarm_id].values())}
+            notices = [notice for alarm_id in wanted for notice in self._notices[alarm_id].values()]
+            former = {notice.group.under for notice in notices if notice.group.under}
+            causes |= _last_cause_ids(notices)
             wanted = (causes | {alarm_id_of(name) for name in former}) - loaded
             if unread := wanted - self._notices.keys():
                 self._load_notices(unread)
@@ -334,7 +333,7 @@ class _Round:
             place = False, any(self._followers.get(notice.id) for notice in notices)
         else:
             # An alarm that has left its group comes after its own new followers, and before its former cause.
-            place = True, not any(notice.under for notice in notices)
+            place = True, not any(notice.group.under for notice in notices)
         if alarm is None or alarm.open:
             return True, 0.0, place, alarm_id
         return False, alarm.resolved or 0.0, place, alarm_id
@@ -352,7 +351,7 @@ class _Round:
         previous = max(earlier_alarms, key=lambda alarm: alarm.created, default=None)
         for earlier in () if previous is None else self._notices[previous.id].values():
             rule = self._rules.get(earlier.rule)
-            if rule is not None and rule.act.mode is Mode.PAGING and opening.at < ends_at(earlier):
+            if rule is not None and rule.act.mode is Mode.PAGING and opening.at < earlier.clock.ends_at:
                 notice = self._ensure_notice(earlier.rule, alarm_id)
                 continue_problem(earlier, notice)
                 self._result.withdrawn.update(past_problems.cancel_report(earlier, successor=notice))
@@ -362,13 +361,13 @@ class _Round:
         """Run each rule's state machine for one alarm. Return the ids of its root-cause alarms to re-evaluate next."""
         self._continue_problems(alarm_id)
         notices = [notice for _, notice in sorted(self._notices[alarm_id].items()) if notice.phase is not Phase.CLOSED]
-        former = {notice.under for notice in notices if notice.under}
+        former = {notice.group.under for notice in notices if notice.group.under}
         for under in former:
             self._followers.get(under, {}).pop(alarm_id, None)
 
-        had_marks = any(notice.has_marks for notice in notices)
+        had_marks = any(notice.escalation.has_marks for notice in notices)
         for notice in notices:
-            notice.has_marks = False
+            notice.escalation.has_marks = False
 
         alarm = self._result.alarms.get(alarm_id)
         if alarm is None:
@@ -382,13 +381,15 @@ class _Round:
             self._result.marks[alarm_id] = marks
 
         for notice in notices:
-            if notice.problem is not None:
-                self._followers.setdefault(notice.under, {})[alarm_id] = notice.problem
-                self._ensure_notice(notice.rule, alarm_id_of(notice.under))
-        cause_notice_ids = former | {notice.under for notice in notices if notice.under}
+            if notice.group.problem is not None:
+                self._followers.setdefault(notice.group.under, {})[alarm_id] = notice.group.problem
+                self._ensure_notice(notice.rule, alarm_id_of(notice.group.under))
+        cause_notice_ids = former | {notice.group.under for notice in notices if notice.group.under}
         if alarm is not None and alarm.cause is not None:
             # The alarm may have left the report of its past problem to its cause.
-            cause_notice_ids |= {notice.id for notice in self._notices[alarm.cause.alarm_id].values() if notice.past}
+            cause_notice_ids |= {
+                notice.id for notice in self._notices[alarm.cause.alarm_id].values() if notice.updates.past
+            }
         self._result.cause_notice_ids |= cause_notice_ids
         return {alarm_id_of(name) for name in cause_notice_ids} | self._flapping_causes(alarm)
 
@@ -466,8 +467,8 @@ class _Round:
         senders = {message.notice_id for message in messages[earlier_messages:]}
         for notice in notices:
             notice.release_recipients()
-            if notice.id in senders or (notice.last_state is None and notice.recipients):
-                notice.last_state = alarm.state
+            if notice.id in senders or (notice.updates.last_state is None and notice.recipients):
+                notice.updates.last_state = alarm.state
 
         # 7. By which channel?
         self._result.messages += ladders.send_over_channels(messages[earlier_messages:], escalators, situation)
@@ -479,31 +480,38 @@ class _Round:
             followers = list(self._followers.get(notice.id, {}).values())
             followers += [part for problem in followers if problem.other_teams for part in problem.other_teams]
             escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
-            if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
+            repair = notice.waits.repair
+            if self._repairs and repair and notice.clock.is_failing and self._now < repair.until:
                 notice.wake_by(self._now + REPAIR_POLL_INTERVAL)
         # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
         return [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
 
     def _update_repair(self, notice: Notice, situation: Situation) -> None:
         """Let the repair of an alarm or its cause delay only a new problem, so that it adds to no earlier wait."""
-        if notice.repair is None and not self._repairs:
+        if notice.waits.repair is None and not self._repairs:
             return
         alarm, repaired = situation.alarm, situation.cause or situation.alarm
         rule = self._rules.get(notice.rule)
-        has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
+        has_been_due = (
+            notice.waits.was_due
+            or notice.updates.is_reported
+            or notice.runs
+            or notice.recipients
+            or repaired.unnotified
+        )
         joined_at = max((change.at for change in situation.changes if JOIN in change.words), default=0.0)
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
-            notice.repair = None
+            notice.waits.repair = None
             return
         due_at = (alarm.failed_at or alarm.updated) + rule.act.after
         if alarm is not repaired and due_at < joined_at:
-            notice.repair = None  # It fell due before it joined this cause.
+            notice.waits.repair = None  # It fell due before it joined this cause.
         elif self._repairs is not None:
-            notice.repair = repair = self._repairs.get(repaired.id)
+            notice.waits.repair = repair = self._repairs.get(repaired.id)
             if repair is not None:
                 # The hours in which the page fell due may have ended while the sender was down.
                 until = min(holds.limit_wait_to_hours(rule, repair.until, at) for at in (due_at, self._now))
-                notice.repair = repair._replace(until=until)
+                notice.waits.repair = repair._replace(until=until)
 
     def _report_end(self, notice: Notice, updater: Updater, situation: Situation) -> None:
         """Report a problem that is past and an alarm that is resolved, and close the notice once that is done."""
@@ -511,20 +519,20 @@ class _Round:
         pages = rule is not None and rule.act.mode is Mode.PAGING
         has_recovered = not alarm.open and not alarm.state and not _was_ended_by_hand(alarm)
         if pages and has_recovered and resolution_waits(notice, next_alarm_at=situation.next_alarm_at, now=self._now):
-            notice.wake_by(ends_at(notice))
+            notice.wake_by(notice.clock.ends_at)
             return
 
         if rule is not None and pages:
-            if notice.was_due and situation.cause is not None and not notice.is_failing:
+            if notice.waits.was_due and situation.cause is not None and not notice.clock.is_failing:
                 self._ensure_notice(notice.rule, situation.cause.id)
                 situation.cause_notices = [*self._notices[situation.cause.id].values()]
             past_problems.begin_report(notice, situation)
             past_problems.continue_report(notice, rule.act, situation)
         if not alarm.open:
-            if not notice.has_ended:
-                notice.has_ended = True
+            if not notice.updates.has_ended:
+                notice.updates.has_ended = True
                 updater.send_resolution()
-            if notice.past is None or not pages:
+            if notice.updates.past is None or not pages:
                 notice.close()
 
     def _repeat_pages_after_reports(self) -> None:
@@ -557,5 +565,5 @@ class _Round:
                 stored = self._stored.get(notice.id)
                 if stored is None:
                     self._result.new_notice_ids.add(notice.id)
-                if notice != stored or notice.sending or notice.withdrawing:
+                if notice != stored or notice.outbox.sending or notice.outbox.withdrawing:
                     self._result.notices[notice.id] = notice

@@ -76,7 +76,7 @@ class Situation:
     def joined_at(self, notice: Notice) -> float:
         """Return when the alarm was grouped under its root cause or, if later, began to fail. 0 if ungrouped."""
         cause = self.alarm.cause
-        return 0.0 if cause is None else max(cause.since, notice.regrouped, notice.began_at)
+        return 0.0 if cause is None else max(cause.since, notice.group.regrouped, notice.clock.began_at)
 
     def owners_of_alert(self, tracked: TrackedAlert) -> tuple[str, ...]:
         return owners_of({**self.alert, "team": tracked.team} if tracked.team else self.alert)
@@ -111,10 +111,10 @@ class Situation:
         people: Sequence[str] = (),
     ) -> OutgoingMessage:
         """Queue a message, and record its destination as a recipient of this rule for this alarm."""
-        notice.count += 1
+        notice.outbox.count += 1
         incident = max((other.incident for other in self.recipients_named(destination.name)), default="")
         message = OutgoingMessage(
-            id=notification_id(notice.id, str(notice.count), destination.name),
+            id=notification_id(notice.id, str(notice.outbox.count), destination.name),
             notice_id=notice.id,
             destination=destination.name,
             happened=happened,
@@ -122,7 +122,7 @@ class Situation:
             event_id=event_id,
             people=tuple(people),
             context=structs.replace(
-                context, contact=destination.contact, previous_state=notice.last_state, incident=incident
+                context, contact=destination.contact, previous_state=notice.updates.last_state, incident=incident
             ),
         )
         self.messages.append(message)

@@ -35,7 +35,6 @@ from canopsis.core.notifications.paging.notice import (
     Notice,
     Phase,
     Problem,
-    Progress,
     notice_id,
 )
 from canopsis.core.notifications.paging.responsibility import Responsibilities
@@ -60,12 +59,12 @@ def advance_notice(
     ``followers`` are the alarms that are grouped under this alarm.
     """
     evaluation = None if rule is None else Evaluation(notice, rule, followers, situation)
-    notice.under, notice.problem, notice.wake_at = "", None, None
+    notice.group.under, notice.group.problem, notice.wake_at = "", None, None
 
     if not situation.alarm.open:
         notice.entity_id, notice.phase = situation.alarm.entity_id, Phase.WAITING
         notice.pause_runs(notice.runs, situation.now)
-        if notice.armed and not notice.log and not notice.recipients:
+        if notice.clock.armed and not notice.log and not notice.recipients:
             # The alarm was over before the first round, and ``why`` needs a reason.
             notice.record(situation.now, holds.check_maintenance(situation.alert) or Verdict("ok"))
     elif rule is None and notice.rule != BY_HAND:
@@ -86,9 +85,9 @@ def keeps_own_escalation(
         return False
     for notice in notices:
         rule = rules.get(notice.rule)
-        if rule is not None and rule.act.mode is Mode.PAGING and notice.runs and notice.since is not None:
+        if rule is not None and rule.act.mode is Mode.PAGING and notice.runs and notice.clock.since is not None:
             # The problem can be older than the rule that measures it.
-            began_at = min(notice.since, alarm.updated)
+            began_at = min(notice.clock.since, alarm.updated)
             began_well_before = began_at < cause.updated - max(INDEPENDENT_LEAD, rule.act.after)
             # This escalation still has to page the next shift. The cause cannot take it over, because no escalation
             # starts outside the rule's hours.
@@ -187,28 +186,30 @@ class _Transition:
 
     @property
     def _is_concerned(self) -> bool:
-        return self._notice.armed or bool(self._followers) or bool(self._notice.recipients)
+        return self._notice.clock.armed or bool(self._followers) or bool(self._notice.recipients)
 
     def _follow_cause(self) -> None:
         notice, alarm = self._notice, self._alarm
         assert alarm.cause is not None  # noqa: S101 - checked by is_paged_through_cause
-        notice.progress = Progress.furthest([notice.progress, *(run.progress for run in notice.runs)])
-        if notice.runs and not notice.is_reported:
+        notice.escalation.progress = notice.furthest_progress()
+        if notice.runs and not notice.updates.is_reported:
             # Its escalation has reached nobody yet, so the cause must continue it, even outside the rule's hours.
-            notice.owed_until = self._now + MAX_CAUSE_WAIT
+            notice.waits.owed_until = self._now + MAX_CAUSE_WAIT
         notice.end_runs(notice.runs)
 
         hold = self._waits.find_own_hold()
         if hold is None:
             is_muted_with_cause = any(getattr(alarm, mark) is not None for mark in alarm.with_cause)
-            notice.problem = self._evaluation.own_problem(Muting.WITH_CAUSE if is_muted_with_cause else Muting.NONE)
+            notice.group.problem = self._evaluation.own_problem(
+                Muting.WITH_CAUSE if is_muted_with_cause else Muting.NONE
+            )
         elif hold.reason in holds.MUTES and self._evaluation.was_follower:
             # The cause's notice must be able to tell a follower that was muted from one that has recovered.
-            notice.problem = self._evaluation.own_problem(Muting.BY_ITSELF)
+            notice.group.problem = self._evaluation.own_problem(Muting.BY_ITSELF)
 
-        if notice.problem is not None and self._alerts is not None:
+        if notice.group.problem is not None and self._alerts is not None:
             alerts = self._alerts.find_due() if hold is None else notice.alerts
-            notice.problem = self._alerts.summarise_for_cause(notice.problem, alerts)
-        if notice.problem is not None:
-            notice.under, notice.cause_name = notice_id(notice.rule, alarm.cause.alarm_id), alarm.cause.name
+            notice.group.problem = self._alerts.summarise_for_cause(notice.group.problem, alerts)
+        if notice.group.problem is not None:
+            notice.group.under, notice.group.cause_name = notice_id(notice.rule, alarm.cause.alarm_id), alarm.cause.name
         self._hold(hold or Verdict("folded", alarm.cause.name))

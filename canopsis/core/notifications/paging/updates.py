@@ -72,7 +72,7 @@ class Updater:
         """Clear the record of pages to a destination that was sent "resolved", so that a new failure pages it again."""
         for other in self._situation.notices:
             recipient = other.find_recipient(name)
-            if recipient is not None and recipient.has_received and not other.has_ended:
+            if recipient is not None and recipient.has_received and not other.updates.has_ended:
                 recipient.page, recipient.delivered, recipient.is_current = None, None, False
 
     @property
@@ -90,8 +90,8 @@ class Updater:
         """Notify whoever comes on call of an acknowledged alarm. It no longer escalates, so they would miss it."""
         notice, situation, alarm = self._notice, self._situation, self._situation.alarm
         is_own_line = alarm.open and alarm.cause is None and alarm.maintenance is None
-        if alarm.ack is None or not is_own_line or not notice.is_failing:
-            notice.on_call = None
+        if alarm.ack is None or not is_own_line or not notice.clock.is_failing:
+            notice.updates.on_call = None
             return
 
         owners = situation.find_owners([tracked for tracked in notice.alerts if tracked.is_firing])
@@ -103,10 +103,10 @@ class Updater:
             if destination.via_rota and name not in situation.directory.tracking
         }
         just_notified = {message.destination for message in situation.messages}
-        if notice.on_call is not None and rule.is_active(situation.now):
-            for name in sorted(on_call.keys() - {*notice.on_call} - just_notified):
+        if notice.updates.on_call is not None and rule.is_active(situation.now):
+            for name in sorted(on_call.keys() - {*notice.updates.on_call} - just_notified):
                 situation.queue(notice, on_call[name], ("ack",), context=MessageContext(occasion="handover"))
-        notice.on_call = tuple(on_call)
+        notice.updates.on_call = tuple(on_call)
         notice.wake_by(audience.valid_until)
 
     def _find_subscribers(self) -> dict[str, Destination]:
@@ -121,8 +121,8 @@ class Updater:
                 subscribers[recipient.name] = Destination(
                     recipient.name, recipient.name, recipient.contact, recipient.via_rota
                 )
-        if notice.addresses:
-            audience = directory.audience(notice.addresses, notice.owners, self._situation.now)
+        if notice.escalation.addresses:
+            audience = directory.audience(notice.escalation.addresses, notice.escalation.owners, self._situation.now)
             for name, destination in audience.destinations.items():
                 # An update would open an incident in a pager that has not been paged.
                 is_new_on_call = destination.via_rota and name not in directory.tracking
@@ -136,13 +136,13 @@ class Updater:
             return
 
         # A problem goes on when it turns unknown, although the rule's pattern may no longer match.
-        has_other_state = alarm.state != notice.matched_state or bool(notice.alerts)
-        goes_on = self._pages and notice.is_failing and has_other_state
+        has_other_state = alarm.state != notice.clock.matched_state or bool(notice.alerts)
+        goes_on = self._pages and notice.clock.is_failing and has_other_state
         matches = notice.rule == BY_HAND or notice.rule in change.triggered or goes_on
-        has_new_state = matches and alarm.state == change.state and alarm.state != notice.last_state
+        has_new_state = matches and alarm.state == change.state and alarm.state != notice.updates.last_state
         if notice.alerts and not self._is_state_of_own_alert():
             has_new_state = False
-        if alarm.ack is not None and 0 < WEIGHTS[alarm.state] <= WEIGHTS[notice.last_state or 0]:
+        if alarm.ack is not None and 0 < WEIGHTS[alarm.state] <= WEIGHTS[notice.updates.last_state or 0]:
             has_new_state = False  # Somebody is working on it, and a check can swing between two states for hours.
         words = [word for word in change.words if word in self._on and word != RESOLVED]
         if self._pages or notice.rule == BY_HAND:
@@ -166,7 +166,7 @@ class Updater:
     def _find_paged_when_due(self, change: AlarmChange) -> set[str]:
         """Return the recipients who will soon be paged for this failure of a root cause, and so need no update."""
         notice, situation = self._notice, self._situation
-        begins_problem = notice.is_failing and change.at <= notice.began_at
+        begins_problem = notice.clock.is_failing and change.at <= notice.clock.began_at
         if self._rule is None or notice.alerts or not begins_problem or notice.phase is not Phase.NOTIFYING:
             return set()
         owners = situation.filter_owners(owners_of(situation.alert), self._rule.act)
@@ -175,13 +175,13 @@ class Updater:
     def _is_state_of_own_alert(self) -> bool:
         """Whether the alarm has the state of an alert that the rule matches, and whose page is not still to come."""
         notice, state = self._notice, self._situation.alarm.state
-        if notice.severity != WEIGHTS[state]:
+        if notice.seen.severity != WEIGHTS[state]:
             return False
-        if WEIGHTS[state] < WEIGHTS[notice.last_state or 0] or self._rule is None:
+        if WEIGHTS[state] < WEIGHTS[notice.updates.last_state or 0] or self._rule is None:
             return True
         unmuted = (tracked for tracked in notice.alerts if tracked.is_firing and tracked.mute is None)
         due_times = [tracked.since + self._rule.act.after for tracked in unmuted if tracked.state == state]
-        is_held = notice.phase is Phase.HELD and not notice.under
+        is_held = notice.phase is Phase.HELD and not notice.group.under
         waits_for_grouping = is_held and self._situation.grouped_until is not None
         return not due_times or (min(due_times) <= self._situation.now and not waits_for_grouping)
 
@@ -218,7 +218,7 @@ class Updater:
 
         audience = situation.directory.audience(rule.rule.to, owners_of(situation.alert), situation.now)
         notice.record(situation.now, *audience.missing)
-        notice.addresses += [address for address in rule.rule.to if address not in notice.addresses]
+        notice.escalation.include(addresses=rule.rule.to)
         self._send(words, audience.destinations.values(), event_id=change.event_id, people=audience.people)
 
     def _send_by_hand(self, change: AlarmChange) -> None:
@@ -259,7 +259,7 @@ class Updater:
 
     def _remember_event(self, change: AlarmChange) -> bool:
         """Record a change as reported. Return False if it already was, since a crash can deliver a change twice."""
-        if change.event_id in self._notice.events:
+        if change.event_id in self._notice.updates.events:
             return False
-        self._notice.events = [*self._notice.events, change.event_id][-MAX_REMEMBERED_EVENTS:]
+        self._notice.updates.events = (*self._notice.updates.events, change.event_id)[-MAX_REMEMBERED_EVENTS:]
         return True

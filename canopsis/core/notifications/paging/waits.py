@@ -86,7 +86,7 @@ class Waits:
             return None
 
         due_at = max(
-            self._notice.regrouped, self._followers_due_at if self._followers else self._evaluation.due_at or 0.0
+            self._notice.group.regrouped, self._followers_due_at if self._followers else self._evaluation.due_at or 0.0
         )
         grouping_is_behind = grouped_until <= due_at
         until = due_at + MAX_GROUPING_WAIT
@@ -112,7 +112,7 @@ class Waits:
     def _backlog_hold(self) -> Verdict | None:
         """Delay the first page about an old failure while its recovery may still be in a worker's backlog."""
         notice = self._notice
-        lags = [failure.lag for failure in notice.delayed if failure.break_at is None]
+        lags = [failure.lag for failure in notice.clock.delayed if failure.break_at is None]
         if min(lags, default=0.0) < BACKLOG_LAG or notice.runs or notice.recipients:
             return None
         until = holds.limit_wait_to_hours(self._rule, (self._evaluation.due_at or 0.0) + BACKLOG_LAG, self._now)
@@ -126,7 +126,12 @@ class Waits:
     def _is_team_paged_for_cause(self) -> bool:
         """Whether a page about the alarm's cause covers it, and its team's escalation is under way."""
         notice, situation = self._notice, self._situation
-        if situation.cause is None or situation.is_independent or self._alerts is not None or not notice.is_reported:
+        if (
+            situation.cause is None
+            or situation.is_independent
+            or self._alerts is not None
+            or not notice.updates.is_reported
+        ):
             return False
         cause_notice_id = notice_id(notice.rule, situation.cause.id)
         owners = self._evaluation.relevant_owners(owners_of(situation.alert))
@@ -134,10 +139,10 @@ class Waits:
         return any(run.owners == owners and run.escalates and run.paused_at is None for run in runs)
 
     def _repair_hold(self) -> Verdict | None:
-        repair, due_at = self._notice.repair, self._evaluation.due_at
+        repair, due_at = self._notice.waits.repair, self._evaluation.due_at
         if repair is None or due_at is None:
             return None
-        until = self._notice.held_for_repair_until(due_at)
+        until = self._notice.waits.held_for_repair_until(due_at)
         return Verdict("repair", repair.name, until) if self._now < until else None
 
     def _schedule_hold(self) -> Verdict | None:
@@ -148,11 +153,11 @@ class Waits:
         notice, steps = self._notice, self._rule.act.steps
         last_step = len(steps) - 1
         if not notice.runs and self._now < max(
-            [notice.owed_until, *(problem.owed_until for problem in self._followers)]
+            [notice.waits.owed_until, *(problem.owed_until for problem in self._followers)]
         ):
             return None
         # The escalation may have begun under an earlier alarm or cause.
-        for progress in (notice.progress, *self._evaluation.earlier_progress(self._followers)):
+        for progress in (notice.escalation.progress, *self._evaluation.earlier_progress(self._followers)):
             if progress is not None and progress.step < last_step:
                 next_step_at = progress.step_at + steps[progress.step + 1].delay
                 if self._now < next_step_at + RECOVERY_TIME + MAX_CAUSE_WAIT and not notice.runs:
@@ -182,9 +187,9 @@ class Waits:
             return False
         if self._alerts is None:
             is_worse = all(
-                recipient.page.severity < notice.severity for recipient in notice.recipients if recipient.page
+                recipient.page.severity < notice.seen.severity for recipient in notice.recipients if recipient.page
             )
-            return is_worse and rule.act.reports_worse and rule.is_active(notice.worsened_at)
+            return is_worse and rule.act.reports_worse and rule.is_active(notice.seen.worsened_at)
         for tracked in self._alerts.find_due():
             owners = self._alerts.owners_of(tracked)
             has_begun = bool(tracked.paged) or any(run.serves(owners) for run in notice.runs)
@@ -243,7 +248,7 @@ class Waits:
 
     @property
     def _followers_due_at(self) -> float:
-        began = max(self._alarm.created, self._notice.since or 0.0)
+        began = max(self._alarm.created, self._notice.clock.since or 0.0)
         # A muted follower that is OK has no due time.
         first_due_at = min((problem.due_at for problem in self._followers if problem.due_at), default=began)
         return max(

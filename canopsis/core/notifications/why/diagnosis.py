@@ -112,7 +112,7 @@ def _diagnose_rule(
     has_joined_later = missed.alert is not None and missed.alert.since > alarm.created
     # A rule with a notifier reports the changes of the alarm, and not each alert that joins it.
     follows_alert = rule.act.mode is Mode.PAGING or not has_joined_later
-    is_armed = own_notice is not None and own_notice.armed and follows_alert
+    is_armed = own_notice is not None and own_notice.clock.armed and follows_alert
     if not (rule.act.pages_any_match or is_armed or _reports_last_state_change(missed, rule, saved_at)):
         return Diagnosis("idle", rule_id)
 

@@ -65,7 +65,8 @@ class _ForecastRecords:
     def followers(self, notice_ids: Collection[str]) -> FollowersByCause:
         simulated = {notice.alarm_id for notice in self.stored.values()}
         others = [(under, problem) for under, problem in self.scenario.followers if problem.alarm_id not in simulated]
-        own = [(notice.under, notice.problem) for notice in self.stored.values() if notice.problem is not None]
+        groups = (notice.group for notice in self.stored.values())
+        own = [(group.under, group.problem) for group in groups if group.problem is not None]
         return index_followers((under, problem) for under, problem in (*others, *own) if under in notice_ids)
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:  # noqa: ARG002
@@ -153,8 +154,8 @@ def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]
     for notice in stored.values():
         if notice.alarm_id == alarm.id:
             yield notice
-            if notice.under in stored:
-                yield stored[notice.under]
+            if notice.group.under in stored:
+                yield stored[notice.group.under]
 
 
 def _new_findings(notice: Notice, skipped: int, alarm: Alarm, result: RoundResult) -> list[Finding]:

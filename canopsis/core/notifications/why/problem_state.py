@@ -253,12 +253,12 @@ class ProblemReader:
         tracked_alerts: Sequence[TrackedAlert | None] = (
             _find_tracked(alarm, notice) if alarm.alerts and notice.alerts else [None]
         )
-        cause, problem = self.cause, notice.problem
-        if cause is None or problem is None or notice.under != notice_id(notice.rule, cause.id):
+        cause, problem = self.cause, notice.group.problem
+        if cause is None or problem is None or notice.group.under != notice_id(notice.rule, cause.id):
             return [state for tracked in tracked_alerts if (state := self._derive_own_state(alarm, notice, tracked))]
         states = (
             _find_mute_by_cause(
-                cause, problem.changed_at if tracked is None else max(tracked.changed_at, notice.regrouped)
+                cause, problem.changed_at if tracked is None else max(tracked.changed_at, notice.group.regrouped)
             )
             or self._derive_follower_state(alarm, notice, tracked)
             for tracked in tracked_alerts
@@ -273,7 +273,7 @@ class ProblemReader:
 
         # A cause that the rule does not match is still named by the pages for its followers.
         run = run or next(iter(active_runs), None)
-        if run is None and not notice.is_failing:
+        if run is None and not notice.clock.is_failing:
             return None
         if notice.rule in self.targets.feeds and not (run and run.used_fallback):
             return _build_state("not_notified", Verdict("feed"))
@@ -287,7 +287,7 @@ class ProblemReader:
         return self._derive_run_state(run, notice)
 
     def _derive_follower_state(self, alarm: Alarm, notice: Notice, tracked: TrackedAlert | None) -> ProblemState:
-        cause_notice = next((other for other in self.notices if other.id == notice.under), None)
+        cause_notice = next((other for other in self.notices if other.id == notice.group.under), None)
         if cause_notice is None:
             return _build_state("not_notified", Verdict("unseen"))
         run = _find_run(cause_notice.runs, _owners_of(alarm, tracked))

@@ -99,13 +99,17 @@ class MemoryRecords:
 
     def followers(self, notice_ids):
         return index_followers(
-            (notice.under, notice.problem) for notice in self.all_notices() if notice.under in notice_ids
+            (notice.group.under, notice.group.problem)
+            for notice in self.all_notices()
+            if notice.group.under in notice_ids
         )
 
     def recently_resolved(self, entity_ids, since):
         notices = self.all_notices()
         return {
-            notice.alarm_id for notice in notices if notice.entity_id in entity_ids and (notice.break_at or 0) >= since
+            notice.alarm_id
+            for notice in notices
+            if notice.entity_id in entity_ids and (notice.clock.break_at or 0) >= since
         }
 
     def open_alarm_ids(self, entity_ids):
@@ -1049,4 +1053,4 @@ def test_an_alarm_acknowledged_before_an_upgrade_does_not_escalate():
 
 def test_an_alarm_grouped_before_an_upgrade_keeps_its_root_cause_and_its_team():
     notice = upgraded(rule(), under="sw/r", names=["team:dba"]).notices["a/r"]
-    assert (notice.under, notice.problem.owners) == ("sw/r", ("team:dba",))
+    assert (notice.group.under, notice.group.problem.owners) == ("sw/r", ("team:dba",))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from canopsis.core.alarms.alarm import UnnotifiedMark
-from canopsis.core.notifications.paging.notice import LogEntry, Notice, Phase
+from canopsis.core.notifications.paging.notice import LogEntry, Notice, Phase, ProblemClock
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.why.diagnosis import diagnose
@@ -73,7 +73,10 @@ def test_a_rule_with_specific_triggers_owes_no_page_until_one_occurs():
     rule = PAGE | {"on": ["stateinc"]}
     assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}).reason == "idle"
     assert diagnosis(rule, alarm=critical_alarm(steps=[step("stateinc", BEGAN, muted=True)])).reason == "idle"
-    assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}, notices=[notice(armed=True)]).reason == "lost"
+    assert (
+        diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}, notices=[notice(clock=ProblemClock(armed=True))]).reason
+        == "lost"
+    )
     worsened = critical_alarm(steps=[step("stateinc", BEGAN - 60), step("stateinc", BEGAN)])
     assert diagnosis(HOOK | {"on": ["opened"]}, alarm=worsened).reason == "idle"
 

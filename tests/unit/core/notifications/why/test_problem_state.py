@@ -6,7 +6,15 @@ import pytest
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Assignee, Maintenance, Mark, SnoozeMark, UnnotifiedMark
-from canopsis.core.notifications.paging.notice import PRIVATE_RECEIVER, DeliveryResult, Notice, Page, Phase, Recipient
+from canopsis.core.notifications.paging.notice import (
+    PRIVATE_RECEIVER,
+    DeliveryResult,
+    Notice,
+    Page,
+    Phase,
+    ProblemClock,
+    Recipient,
+)
 from canopsis.core.notifications.rule_targets import RuleTargets
 from canopsis.core.notifications.why.problem_state import ProblemState, derive_problem_state, withhold_cause
 from tests.unit.core.notifications.paging.test_pipeline import MONDAY, Desk, following, rule
@@ -186,7 +194,14 @@ def test_an_off_hours_rule_with_its_own_notifier_is_not_shown_as_waiting(deliver
     desk = Desk()
     desk.open()
     recipients = [Recipient(name=PRIVATE_RECEIVER, delivered=delivered)]
-    notice = Notice(id="a/hook", rule="hook", alarm_id="a", phase=Phase.HELD, since=MONDAY, recipients=recipients)
+    notice = Notice(
+        id="a/hook",
+        rule="hook",
+        alarm_id="a",
+        phase=Phase.HELD,
+        clock=ProblemClock(since=MONDAY),
+        recipients=recipients,
+    )
     assert derive_problem_state(desk.alarms["a"], None, [notice]).reason == reason
 
 

@@ -22,7 +22,7 @@ from canopsis.core.alarms.alarm import (
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.notifications.paging.changes import AlarmChange
-from canopsis.core.notifications.paging.notice import LogEntry, Notice, Phase, Recipient
+from canopsis.core.notifications.paging.notice import LogEntry, Notice, Phase, ProblemClock, Recipient
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.verdicts import STAGES, Verdict
 from canopsis.core.notifications.why import applied_rules
@@ -166,7 +166,7 @@ def test_a_problem_began_when_the_alarm_last_left_ok():
 
 def test_the_escalation_forecast_is_bounded_and_does_not_modify_notification_state(monkeypatch):
     (ready,) = rules({"to": ["chat"], "escalate": [{"after": "1m", "to": ["pager"]}] * 5}).rules
-    notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, armed=True, since=0.0)
+    notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, clock=ProblemClock(armed=True, since=0.0))
     before = msgspec.json.encode(notice)
     monkeypatch.setattr(forecasts, "MAX_ROUNDS", 3)
     findings = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
@@ -185,7 +185,10 @@ def test_the_forecast_for_an_alarm_that_has_just_opened_waits_for_the_full_delay
 def test_a_forecast_shows_a_handover_at_its_time_while_another_rule_still_escalates():
     given = rules({"to": ["rota:ops"]}, {"to": ["chat"], "escalate": [{"after": "1h", "to": ["pager"]}]})
     ready = {rule.rule.id: rule for rule in given.rules}
-    notices = [Notice(id=f"a/{name}", rule=name, alarm_id="a", phase=Phase.WAITING, since=0.0) for name in ready]
+    notices = [
+        Notice(id=f"a/{name}", rule=name, alarm_id="a", phase=Phase.WAITING, clock=ProblemClock(since=0.0))
+        for name in ready
+    ]
     findings = forecast(Scenario(ready, DIRECTORY, [alarm()], notices), alarm(), NOW)
     assert describe_plan(findings) == [
         "0 opened ann@x.org",
