@@ -51,12 +51,12 @@ class Database:
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         return [notice.copy() for alarm_id in sorted(alarm_ids) for notice in self.by_alarm.get(alarm_id, {}).values()]
 
+    def reload(self, notice: Notice) -> None:
+        self.save(Notice.from_document(notice.to_document()))
+
     def list_followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
-        return [
-            (notice.group.under, notice.group.problem)
-            for notice in self.open_notices.values()
-            if notice.group.under in notice_ids
-        ]
+        groups = (notice.group for notice in self.open_notices.values())
+        return [(group.under, group.problem) for group in groups if group.under in notice_ids]
 
     def followers(self, notice_ids: Collection[str]) -> dict[str, dict[str, Problem]]:
         from canopsis.core.notifications.paging.notice import index_followers  # noqa: PLC0415 - not in release 1.1.0
@@ -183,7 +183,7 @@ class Pipeline:
     def restart(self) -> None:
         for notices in self._database.by_alarm.values():
             for notice in list(notices.values()):
-                self._database.save(Notice.from_document(notice.to_document()))
+                self._database.reload(notice)
         self._changes = msgspec.convert(msgspec.to_builtins([*self._last_batch, *self._changes]), list[AlarmChange])
         self._last_batch = []
 
