@@ -505,7 +505,7 @@ class _Session:
                 return
 
     def _try_suspects_together(self, handle: Callable[[], object]) -> bool:
-        """Call ``handle`` under a crash marker. Returns False, without the call, if an earlier try left its marker."""
+        """Call ``handle``, unless this instance crashed in an earlier such call. In that case, return False."""
         crashes = self._runner.mark_suspect(self._lease.instance.id, self._alive)
         if crashes == 0:
             try:
@@ -572,7 +572,7 @@ class _Session:
         return done
 
     def _alive(self) -> None:
-        """Keep the broker connection open during a wait for the database. Raises TransportError."""
+        """Keep the broker connection open while waiting for the database. Raises LeaseLostError, TransportError."""
         if self._lease.is_lost():
             raise LeaseLostError("the lease has expired, so the queues are left to the other instances")
         self._connection.serve()

@@ -92,7 +92,7 @@ class Lease:
             )
 
     def is_lost(self) -> bool:
-        """Return whether the lease has not been renewed for longer than an election in MongoDB explains."""
+        """Return whether the last renewal is over two lease times old. A MongoDB election is normally shorter."""
         return self._thread.is_alive() and time.monotonic() - self._renewed_at > 2 * self.instance.lease_time
 
     def hurry(self) -> None:

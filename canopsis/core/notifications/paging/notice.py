@@ -385,7 +385,7 @@ class LogEntry(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class ProblemClock(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """Stage 1: how long the problem has lasted. The next alarm of a check that fails again continues it.
+    """Stage 1: how long the problem has lasted. If the check soon fails again, its new alarm inherits this.
 
     Attributes:
         armed: Whether the alarm has had a change that the rule pages for. Until then, the rule does not page.
@@ -462,7 +462,7 @@ class WaitState(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class GroupState(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """Stage 3: the alarm's place in a group, whose cause pages the people who are responsible for it.
+    """Stage 3: the root cause that this alarm is grouped under. Pages about that cause cover this alarm.
 
     Attributes:
         regrouped: When the alarm last joined or left a group.
@@ -482,7 +482,7 @@ class GroupState(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class EscalationState(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """Stages 4 and 5: what outlasts a single ``EscalationRun``.
+    """Stages 4 and 5: the steps and addresses reached so far, which are kept after an escalation ends.
 
     Attributes:
         progress: How far the escalation had come under an earlier alarm or cause. The next one continues from there.
