@@ -25,6 +25,7 @@ from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import BatchPacer
 from canopsis.runtime.messages.poison_messages import (
     MAX_CRASHES,
+    MAX_ISOLATION_SECONDS,
     as_plain_event,
     clear_markers,
     groups,
@@ -398,6 +399,7 @@ class _Session:
         self._uncounted: list[ProcessedBatch] = []
         self._bytes_in_progress = 0
         self._is_behind = False
+        self._isolation_seconds = 0.0
 
     def work(self) -> None:
         runner, intake = self._runner, self._runner.intake
@@ -497,12 +499,23 @@ class _Session:
             self._restored = time.monotonic()
 
     def _batch(self, deliveries: Sequence[Delivery]) -> None:
+        suspects = sum(map(is_suspect, deliveries))
         # A failover makes all waiting messages suspect, and isolating each would delay them by minutes.
-        if sum(map(is_suspect, deliveries)) > 1 and self._try_suspects_together(lambda: self._handle(deliveries)):
+        if suspects > 1 and self._try_suspects_together(lambda: self._handle(deliveries)):
             return
+        begun = time.monotonic()
         for group in groups(deliveries):
             if not (self._handle_suspect(group[0]) if is_suspect(group[0]) else self._handle(group)):
                 return
+        if suspects:
+            self._limit_isolation(time.monotonic() - begun)
+
+    def _limit_isolation(self, seconds: float) -> None:
+        """Forget this instance's crash if isolating suspects finds no cause. It may just have been killed."""
+        self._isolation_seconds += seconds
+        if self._isolation_seconds > MAX_ISOLATION_SECONDS:
+            self._isolation_seconds = 0.0
+            self._runner.unmark_suspect(self._lease.instance.id)
 
     def _try_suspects_together(self, handle: Callable[[], object]) -> bool:
         """Call ``handle``, unless this instance crashed in an earlier such call. In that case, return False."""

@@ -25,6 +25,9 @@ SUSPECT_REDELIVERIES = 2
 MAX_CRASHES = 2
 """A message becomes a dead letter after crashing this many processes. A single crash could be a coincidence."""
 
+MAX_ISOLATION_SECONDS = 10.0
+"""After isolating suspects for this long without a crash, an instance tries them together again."""
+
 _LOG = logging.getLogger(__name__)
 
 

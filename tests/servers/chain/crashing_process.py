@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import sys
+import time
 from dataclasses import replace
 
 import msgspec
@@ -13,15 +14,18 @@ from canopsis.engines.cleaner_events import CleanerEvents
 from canopsis.engines.registry import registry
 from canopsis.runtime import process
 from canopsis.runtime.contract import Batch, Context, Effects
+from canopsis.runtime.messages.poison_messages import MAX_ISOLATION_SECONDS
 from canopsis.runtime.settings import ProcessSettings
 
 
 class CrashingEngine(CleanerEvents):
-    """Exits the process when it receives ``KILLER``."""
+    """Exits the process when it receives ``KILLER``, and takes long over ``SLOW``."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         if any(b"KILLER" in raw.body for raw in batch.raw):
             os.kill(os.getpid(), signal.SIGKILL)
+        if any(b"SLOW" in raw.body for raw in batch.raw):
+            time.sleep(MAX_ISOLATION_SECONDS)  # noqa: TID251 - simulates slow work
         return super().process(batch, ctx)
 
 

@@ -8,6 +8,8 @@ import time
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.transport.connection import connect
 from canopsis.transport.consumer import Consumer
@@ -40,6 +42,15 @@ def count_dead_letters(site) -> int:
 def pids(site) -> dict[str, int]:
     assert all(process.is_running() for process in site.chain.processes.values())
     return {name: process.pid for name, process in site.chain.processes.items()}
+
+
+def redeliver_to_cleaner(site, times):
+    for _ in range(times):
+        link = connect(site.broker.settings(), "victim")
+        consumer = Consumer(link)
+        consumer.add("Engine_cleaner_events")
+        assert consumer.gather(60, 10)
+        link.drop()
 
 
 def test_malformed_headers_crash_no_engine(site, feed):
@@ -100,17 +111,25 @@ def test_a_message_that_keeps_crashing_its_process_becomes_a_dead_letter(site, f
 def test_valid_messages_are_neither_dead_lettered_nor_isolated_after_repeated_process_kills(site, feed):
     feed.events([check(f"c{number}", 1, event_id=f"e{number}") for number in range(60)])
     site.chain.add("worker")
-    for _ in range(SUSPECT_REDELIVERIES + MAX_CRASHES + 1):
-        link = connect(site.broker.settings(), "victim")
-        consumer = Consumer(link)
-        consumer.add("Engine_cleaner_events")
-        assert consumer.gather(60, 10)
-        link.drop()
+    redeliver_to_cleaner(site, SUSPECT_REDELIVERIES + MAX_CRASHES + 1)
     with site.db["trials"].watch([{"$match": {"operationType": "insert"}}]) as markers:
         site.chain.add("cleaner")
         site.await_count(60, connector="test")
         assert 0 < len(list(iter(markers.try_next, None))) < 30
     assert count_dead_letters(site) == 0
+    eventually(lambda: site.db["trials"].count_documents({}) == 0)
+
+
+@pytest.mark.long
+def test_a_process_that_was_only_killed_stops_looking_for_a_poison_message(site, feed):
+    feed.events([check(name, 1) for name in ("SLOW", *"abcdefghi")])
+    redeliver_to_cleaner(site, SUSPECT_REDELIVERIES)
+    site.chain.add("worker")
+    cleaner = site.chain.add("cleaner", program=CRASHING_PROGRAM)
+    eventually(site.db["trials"].find_one)
+    cleaner.kill()
+    cleaner.start()
+    site.await_count(10, connector="test")
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
 
