@@ -3117,3 +3117,14 @@ def test_unreachable_person_gets_their_summary_although_another_team_acknowledge
         hosts=(Host("sw2-h0", parent="sw2"),),
         fallback=("ops-chat",),
     )
+
+
+def test_the_waits_for_a_repair_and_for_a_summary_stay_within_ten_minutes():
+    assert_guarantee_holds(
+        Report(at("11:00:00"), "sw2-h0/app0", WARNING, key="alert2"),
+        Repair(at("11:00:00"), "sw2-h0/app0", at("11:06:00"), "succeeded", at("11:00:40")),
+        Report(at("11:08:00"), "sw2-h0/app0", CRITICAL, key="alert1"),
+        Report(at("11:08:10"), "sw2-h0/app0", CRITICAL, key="alert2"),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw2-h0", parent="sw2"),),
+    )

@@ -111,7 +111,14 @@ class AlertClocks:
                     tracked.paged = tuple(dict.fromkeys((*tracked.paged, *named)))
                 relies_on_other_rules = not run.audience and not run.unnotified and last_page_at >= tracked.news_at
                 if relies_on_other_rules or any(name not in run.bystanders for name in named):
+                    tracked.waited += 0.0 if tracked.is_reported else self._seconds_due(tracked)
                     tracked.is_reported, tracked.is_owed_page = True, False
+
+    def _seconds_due(self, tracked: TrackedAlert) -> float:
+        """Return for how long the alert has needed a new page, beyond the rule's delay and the start of its hours."""
+        due_at = max(tracked.news_at, tracked.since + self._rule.act.after)
+        period = self._rule.schedule.next(due_at)
+        return 0.0 if period is None else max(0.0, self._situation.now - max(due_at, period.start))
 
     def _find_runs(self, tracked: TrackedAlert) -> list[EscalationRun]:
         owners = self._situation.filter_owners(self._situation.owners_of_alert(tracked), self._rule.act)
@@ -219,7 +226,7 @@ class AlertClocks:
         if tracked.break_at is not None:
             self._resume(tracked, match, at, paused_for=at - tracked.break_at)
         if match.occurrence > tracked.occurrence:
-            tracked.joined_at = at
+            tracked.joined_at, tracked.waited = at, 0.0
             self._note_news(tracked, at)
         is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
         if is_worse:
@@ -279,7 +286,7 @@ class AlertClocks:
     def _resume(self, tracked: TrackedAlert, match: AlertMatch, at: float, *, paused_for: float) -> None:
         is_new_problem = at >= tracked.ends_at
         if is_new_problem:
-            tracked.was_due = tracked.needs_report
+            tracked.was_due, tracked.waited = tracked.needs_report, 0.0
             tracked.since, tracked.joined_at = at - self._inherited_seconds(match, tracked.team, at), at
             tracked.worst_state, tracked.urgency, tracked.paged, tracked.progress = 0, 0, (), None
         else:

@@ -56,6 +56,9 @@ This must be less than the 15 minutes after which the safety check reports a cri
 ALERT_SUMMARY_INTERVAL = 300.0
 """Seconds between two pages to one destination about alerts that have joined an alarm."""
 
+MAX_ALERT_WAIT = 540.0
+"""A summary comes early once the waits of an alert add up to this. That leaves a minute of the guaranteed ten."""
+
 MIN_GROUP_GROWTH = 5
 MIN_GROWTH_INTERVAL = 60.0
 """A flapping cause is paged again when its group has doubled and grown by this many alarms, this often at most."""
@@ -303,11 +306,22 @@ class Escalator:
         if page.at >= self._news_at:
             return False
         named_at = max(recipient.alerts_named_at for recipient in self._situation.recipients_named(name))
+        due_at = self._next_summary_at(named_at, page)
         # If another rule has named them, this one shares that page.
-        if named_at >= self._news_at or self._now >= named_at + ALERT_SUMMARY_INTERVAL:
+        if named_at >= self._news_at or self._now >= due_at:
             return True
-        self.notice.wake_by(named_at + ALERT_SUMMARY_INTERVAL)
+        self.notice.wake_by(due_at)
         return False
+
+    def _next_summary_at(self, last_summary_at: float, page: Page) -> float:
+        unnamed_ids = {problem.alert_id for problem in self.problems if page.at < problem.news_at}
+        deadlines = [
+            # Many alerts can have used up their time, and must not get a page each.
+            max(tracked.news_at + MAX_ALERT_WAIT - tracked.waited, last_summary_at + DUPLICATE_WINDOW)
+            for tracked in self.notice.alerts
+            if tracked.waited and tracked.id in unnamed_ids and tracked.is_firing and not tracked.is_reported
+        ]
+        return min([last_summary_at + ALERT_SUMMARY_INTERVAL, *deadlines])
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
         """Return a destination's earlier page, and mark it as current, if no new first page is needed."""

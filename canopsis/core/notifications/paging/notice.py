@@ -132,6 +132,7 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
         muted_at: When ``mute`` began.
         is_owed_page: Whether it needs one page despite that mute, which was chosen for several teams' alerts.
         is_reported: Whether a page that covers it has reached somebody who counts.
+        waited: The seconds for which it has waited for such pages, for example during a repair.
         paged: The destinations that have received a page about it.
         progress: During a short recovery, how far its escalation had come.
     """
@@ -156,6 +157,7 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
     is_owed_page: bool = False
     was_due: bool = False
     is_reported: bool = False
+    waited: float = 0.0
     paged: tuple[str, ...] = ()
     progress: Progress | None = None
 
