@@ -32,6 +32,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.verb == "status":
         names = [name for step in hypcontrol.steps_of_host(prefix) for name in step.services]
         return service.show([state for name in names for state in services.status(prefix, name)], as_json=args.json)
+    if args.verb == "restart":
+        hypcontrol.steps_of_host(prefix)  # Stop nothing if the configuration would not start again.
     good = hypcontrol.stop(prefix, print_line) if args.verb in ("stop", "restart") else True
     if args.verb in ("start", "restart"):
         good = hypcontrol.start(prefix, print_line, args.timeout) and good

@@ -87,7 +87,13 @@ def start(prefix: Prefix, say: ProgressCallback, timeout: float = services.START
 def stop(prefix: Prefix, say: ProgressCallback) -> bool:
     """Stop all services in reverse order, then supervisord, continuing after failures. Return whether all stopped."""
     work = partial(_stop, prefix, say)
-    succeeded = [_run_and_report(step, work, "Stopping", say) for step in backwards(steps_of_host(prefix))]
+    # While a host is being removed, hypcontrol.conf still names services whose program files are gone.
+    installed = services.service_names(prefix)
+    steps = [
+        ServiceGroup(section, tuple(name for name in names if name in installed))
+        for section, names in sections_of_host(prefix)
+    ]
+    succeeded = [_run_and_report(step, work, "Stopping", say) for step in backwards(steps) if step.services]
     daemon.shutdown(prefix, say)
     return all(succeeded)
 

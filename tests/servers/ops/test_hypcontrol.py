@@ -142,6 +142,13 @@ def test_a_service_without_a_program_file_is_refused_before_anything_starts(site
     assert not daemon.answers(site.prefix)
 
 
+def test_a_service_without_a_program_file_does_not_prevent_a_stop(site):
+    assert site_start(site)
+    site.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n[frontend]\nservices = removed\n")
+    assert hypcontrol.stop(site.prefix, site.said.append)
+    assert not daemon.answers(site.prefix)
+
+
 def test_a_host_starts_only_the_services_in_its_configuration(site):
     site.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n")
     for name in SERVICES - {"mongodb"}:

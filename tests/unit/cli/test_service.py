@@ -212,9 +212,10 @@ class TestHypcontrol:
         assert hypcontrol.main(["status", "--json"]) == 1
         assert [row["state"] for row in json.loads(capsys.readouterr().out)] == ["STOPPED"] * 4
 
-    def test_service_without_a_program_file_is_rejected(self, host, capsys):
+    @pytest.mark.parametrize("verb", ["start", "restart"])
+    def test_service_without_a_program_file_is_rejected(self, host, capsys, verb):
         write(Prefix.find(), "hypcontrol.conf", "[backend]\nservices=mongod\n")
-        assert hypcontrol.main(["start"]) == 2
+        assert hypcontrol.main([verb]) == 2
         assert "mongod has no program file" in capsys.readouterr().err
         assert host.calls == []
 
