@@ -23,7 +23,9 @@ UNAUTHORIZED, AUTHENTICATION_FAILED, ALREADY_INITIALIZED, UNMAPPED = 13, 18, 23,
 # Error codes worth a retry: a reconfiguration is in progress, no secondary has caught up, or the primary has changed.
 # For most of the last kind, pymongo raises NotPrimaryError rather than OperationFailure.
 TRANSIENT_CODES = frozenset({91, 103, 109, 189, 262, 308, 10058, 10107, 11600, 11602, 13435, 13436})
-HEARTBEAT_MILLISECONDS = 100
+# Do not lower this. While a member lacks the newest configuration, each heartbeat that it gets starts another heartbeat
+# loop, which keeps running (SERVER-95916, SERVER-122751). Half the interval thus gives four times the surplus traffic.
+HEARTBEAT_MILLISECONDS = 200
 CATCH_UP_MILLISECONDS = 500
 T = TypeVar("T")
 
