@@ -396,3 +396,19 @@ def test_my_paging_shows_my_pages_and_shifts_and_warns_about_push_alone(browser,
         page.set_viewport_size({"width": 1440, "height": 810})
         visitor.take_picture("my-paging-desk")
         assert visitor.accessibility_violations() == []
+
+
+def test_no_button_moves_under_the_finger_while_my_paging_loads(chromium, site, services, name):
+    site.send(check(f"not-{name}", 2))
+    eventually(lambda: site.alarms(f"&component=not-{name}"))
+    with using_phone(chromium, site, services[0]) as visitor:
+        visitor.page.add_init_script("""
+            self.offsets = new Set();
+            new MutationObserver(() => {
+              const button = document.querySelector('[aria-label="My devices"] button');
+              if (button?.checkVisibility()) offsets.add(button.getBoundingClientRect().top);
+            }).observe(document, { attributes: true, childList: true, subtree: true });""")
+        visitor.log_in("some-operator")
+        expect(visitor.page.locator("li.problem").first).to_be_visible()
+        expect(visitor.page.get_by_role("button", name="Get pages on this device")).to_be_visible()
+        assert len(visitor.page.evaluate("[...offsets]")) == 1

@@ -21,6 +21,7 @@ import { Absences, AwayButton, Reminders } from "./own_shifts.js";
 /** @typedef {{rota: string, place: number, start: number, stop: number | null, is_running: boolean}} Shift */
 /** @typedef {{own: import("./ladder.js").OwnContact, shifts: Shift[], devices: Item[] | null}} Paging */
 
+const PAGES = "/api/v1/me/pages";
 const PAGES_REFRESH_MS = 3000;
 const REFRESH_MS = 60_000;
 const PROBLEMS_REFRESH_MS = 5000;
@@ -58,12 +59,14 @@ export function MyPaging() {
 
 /** @param {Paging & {reload: () => Promise<void>}} props */
 function Cards({ own, shifts, devices, reload }) {
+  // On a phone the settings are below the pages and problems, whose arrival would move a button during a tap.
+  const [arePagesLoaded, setPagesLoaded] = useState(false);
   const running = shifts.filter((shift) => shift.is_running);
   const coming = shifts.filter((shift) => !shift.is_running);
   return html`<div class="cards"><div>
-      <${Pages} />
+      <${Pages} onLoaded=${() => setPagesLoaded(true)} />
       <${Shifts} title=${t("My shift")} shifts=${running} empty=${t("You are not on call.")} />
-    </div><div>
+    </div><div hidden=${!arePagesLoaded}>
       <${Ladder} own=${own} hasDevice=${Boolean(devices?.length)} reload=${reload} />
       ${devices && html`<${Devices} devices=${devices} onAdded=${() => ensurePushChannel(own)} reload=${reload} />`}
       <${SlackAccount} onChange=${reload} />
@@ -73,8 +76,12 @@ function Cards({ own, shifts, devices, reload }) {
     </div></div>`;
 }
 
-function Pages() {
-  const { page, error, reload } = usePage("/api/v1/me/pages", {}, PAGES_REFRESH_MS);
+/** @param {{onLoaded: () => void}} props */
+function Pages({ onLoaded }) {
+  const { page, error, reload } = usePage(PAGES, {}, PAGES_REFRESH_MS);
+  useEffect(() => {
+    if (page?.data.length || error || !mayRead(PAGES)) onLoaded();
+  }, [page, error]);
   useEffect(() => finishedActions.watch(reload), []);
   const [limit, setLimit] = useState(FIRST_PAGES);
   const pages = page?.data ?? [];
@@ -85,11 +92,15 @@ function Pages() {
     <ul>${pages.slice(0, limit).map(pageRow)}</ul>
     ${pages.length > limit && html`<button class="more" onClick=${() => setLimit(Infinity)}>${t("{count} more", { count: pages.length - limit })}</button>`}
   </section>
-  ${page && !pages.length && html`<${OtherProblems} />`}`;
+  ${page && !pages.length && html`<${OtherProblems} onLoaded=${onLoaded} />`}`;
 }
 
-function OtherProblems() {
-  const { page, reload } = usePage(PROBLEMS, { limit: MAX_PROBLEMS }, PROBLEMS_REFRESH_MS);
+/** @param {{onLoaded: () => void}} props */
+function OtherProblems({ onLoaded }) {
+  const { page, error, reload } = usePage(PROBLEMS, { limit: MAX_PROBLEMS }, PROBLEMS_REFRESH_MS);
+  useEffect(() => {
+    if (page || error || !mayRead(PROBLEMS)) onLoaded();
+  }, [page, error]);
   useEffect(() => finishedActions.watch(reload), []);
   return page?.total ? html`<${ProblemsCard} page=${page} />` : null;
 }
