@@ -16,7 +16,7 @@ from canopsis.ops.config_files.files import account
 from canopsis.ops.health import EXIT_CODES, HealthReport
 from canopsis.ops.host import advisories
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.support import checks, deliveries, diagnosis
+from canopsis.ops.support import broker_cluster, checks, deliveries, diagnosis
 
 EXAMPLES = """
 canopsis doctor           exit code 0: the site works, maybe with warnings; 1: something is wrong or still starting;
@@ -53,6 +53,7 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
     if not servers.affect("mongodb") and not servers.unfinished_restore:
         others += deliveries.problems(prefix)
         others += advisories.problems(prefix, account(prefix)) if account(prefix) else []
+    others += broker_cluster.check_replicas(prefix, report.programs)
     others += [*report.ahead, *checks.check_forecasts(prefix, time.time())]
     findings = diagnosis.order_by_cause(first=first, servers=servers, others=others, states=report.programs, host=host)
     state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])

@@ -17,6 +17,25 @@ from canopsis.ops.prefix import Prefix
 _TIMEOUT = 20.0
 _LONG_TIMEOUT = 120.0
 _COLUMNS = ("name", "messages", "messages_ready", "messages_unacknowledged")
+# "rabbitmq-queues quorum_status" shows the same log indexes, but needs one run for each queue.
+_COUNT_LAGGING_REPLICAS = """
+Queues = [Name || Queue <- rabbit_amqqueue:list(), {Name, _Leader} <- [amqqueue:get_pid(Queue)]],
+Applied = fun(Node) ->
+    case rpc:call(Node, lists, map, [fun ra:key_metrics/1, [{Name, Node} || Name <- Queues]], 2000) of
+        {badrpc, _} -> [];
+        Metrics -> [{Name, Index} || {Name, #{last_applied := Index}} <- lists:zip(Queues, Metrics)]
+    end
+end,
+Elsewhere = lists:flatmap(Applied, nodes()),
+Lagging = fun() ->
+    lists:usort([Name || {Name, Own} <- Applied(node()),
+                         Other <- proplists:get_all_values(Name, Elsewhere), Own < Other])
+end,
+case Lagging() of
+    [] -> 0;
+    _ -> timer:sleep(2000), length(Lagging())
+end.
+"""
 
 
 def is_installed(prefix: Prefix) -> bool:
@@ -63,6 +82,14 @@ def cluster_status(prefix: Prefix, *, long_timeout: bool = True) -> dict[str, An
     """Return the nodes with their versions, alarms, partitions and feature flags. Raises SiteError."""
     arguments = ("cluster_status", "--formatter", "json")
     return dict(_query(prefix, "read the cluster's status", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT))
+
+
+def count_lagging_replicas(prefix: Prefix) -> int:
+    """Return how many quorum queues are over two seconds further ahead on another broker. Raises SiteError.
+
+    Brokers that do not respond are left out. So is RabbitMQ 3.10, which lacks these metrics.
+    """
+    return int(_query(prefix, "compare the replicas", ("eval", _COUNT_LAGGING_REPLICAS), _TIMEOUT))
 
 
 def own_queues(prefix: Prefix) -> list[dict[str, Any]]:

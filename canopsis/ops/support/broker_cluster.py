@@ -1,4 +1,4 @@
-"""Detects a split RabbitMQ cluster (a network partition), for ``canopsis status`` and ``canopsis doctor``.
+"""Detects a split RabbitMQ cluster (a network partition), and queue replicas that lag behind.
 
 A broker that was suspended can stay apart from its cluster despite ``pause_minority``. It still accepts logins, so no
 check over AMQP notices, and it may be the only broker that reports the partition.
@@ -20,8 +20,7 @@ _SERVICE = "rabbitmq-server"
 
 def problems(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
     """Return a problem if this host's broker reports a split cluster, or a warning if it cannot be asked."""
-    broker_runs_here = any(state.program == _SERVICE and state.ok for state in programs)
-    if not broker_runs_here or not _has_several_brokers(prefix):
+    if not _runs_cluster_member(prefix, programs):
         return []
     try:
         cluster = rabbitmqctl.cluster_status(prefix, long_timeout=False)
@@ -41,9 +40,25 @@ def problems(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
     return [Problem("degraded", _SERVICE, what, remedy)]
 
 
-def _has_several_brokers(prefix: Prefix) -> bool:
+def check_replicas(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
+    """Return a warning if this host's broker is behind the others, so that the loss of another would stall a queue."""
+    if not _runs_cluster_member(prefix, programs):
+        return []
     try:
-        return len(files.amqp_hosts(prefix)) > 1
+        count = rabbitmqctl.count_lagging_replicas(prefix)
+    except SiteError as error:
+        return [Problem("warning", _SERVICE, f"was not checked for lagging replicas: {error}")]
+    if not count:
+        return []
+    what = f"is behind the other brokers in {count} of its queues"
+    remedy = "stop no other broker until it has caught up, which can take three minutes"
+    return [Problem("warning", _SERVICE, what, remedy)]
+
+
+def _runs_cluster_member(prefix: Prefix, programs: Sequence[ProgramState]) -> bool:
+    broker_runs_here = any(state.program == _SERVICE and state.ok for state in programs)
+    try:
+        return broker_runs_here and len(files.amqp_hosts(prefix)) > 1
     except ConfigError:
         # The check of the configuration files reports it.
         return False

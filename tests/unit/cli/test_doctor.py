@@ -39,6 +39,7 @@ def host(api, monkeypatch):
     monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
     fake_host.cluster_status = Mock(return_value={"partitions": {}})
     monkeypatch.setattr(rabbitmqctl, "cluster_status", fake_host.cluster_status)
+    monkeypatch.setattr(rabbitmqctl, "count_lagging_replicas", lambda _prefix: 0)
     api.answer([SITE])
     return fake_host
 
