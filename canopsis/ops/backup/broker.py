@@ -69,5 +69,7 @@ def _identity(definition: Definitions, fields: tuple[str, ...]) -> str:
 
 
 def _is_skipped(kind: str, definition: Definitions, skip_prefixes: tuple[str, ...]) -> bool:
+    if definition.get("destination_type") == "exchange":
+        return False
     field = {"queues": "name", "bindings": "destination"}.get(kind)
     return field is not None and definition[field].startswith(skip_prefixes)

@@ -194,6 +194,11 @@ def test_restore_brings_back_logins_variables_and_packages_but_keeps_server_sett
     assert (aside / "etc/secrets.yml").read_bytes() == site("new")["etc/secrets.yml"]
 
 
+def test_a_binding_to_an_exchange_of_canopsis_is_restored():
+    wanted = {"bindings": [{"source": "branch", "destination": "canopsis.events", "destination_type": "exchange"}]}
+    assert broker.missing_definitions(wanted, {}) == wanted
+
+
 def test_restore_adds_only_missing_broker_definitions_and_no_engine_queues():
     wanted = {
         "users": [{"name": "engines", "password_hash": "old"}, {"name": "nagios"}],
