@@ -30,13 +30,15 @@ _IDENTITY_FIELDS = {
 }
 """The fields that identify each kind of definition. Policies are omitted, because the deployment manages them all."""
 
-_OWN_QUEUES = ("Engine_", "canopsis.")
-"""Name prefixes of queues that are not restored, because the engines declare them to fit the current setup."""
+_RESERVED = "amq."
+"""The prefix of names that RabbitMQ chooses itself. It exports such exchanges and queues, but never imports them."""
+_SKIPPED_QUEUES = ("Engine_", "canopsis.", _RESERVED)
+"""Name prefixes of queues that are not restored. The engines declare theirs to fit the current setup."""
 _IMPORT_SECONDS = 120.0
 
 
 def missing_definitions(
-    wanted: Definitions, present: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES
+    wanted: Definitions, present: Definitions, skip_prefixes: tuple[str, ...] = _SKIPPED_QUEUES
 ) -> dict[str, list[Any]]:
     """Return the RabbitMQ definitions in ``wanted`` that are not in ``present``, compared by name only.
 
@@ -51,7 +53,7 @@ def missing_definitions(
     return missing
 
 
-def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES) -> int:
+def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _SKIPPED_QUEUES) -> int:
     """Import the definitions that RabbitMQ does not have yet, and return how many were added. Raises SiteError."""
 
     def lacking() -> dict[str, list[Any]]:
@@ -60,7 +62,11 @@ def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str
     if added := lacking():
         rabbitmqctl.import_definitions(prefix, added)
         if not until(lambda: not lacking(), _IMPORT_SECONDS):
-            raise SiteError(f"the broker did not import all {', '.join(lacking())}; see var/log/rabbitmq/")
+            examples = (
+                f"{kind} (such as {_identity(definitions[0], _IDENTITY_FIELDS[kind])})"
+                for kind, definitions in lacking().items()
+            )
+            raise SiteError(f"the broker did not import all {', '.join(examples)}; see var/log/rabbitmq/")
     return sum(map(len, added.values()))
 
 
@@ -69,6 +75,8 @@ def _identity(definition: Definitions, fields: tuple[str, ...]) -> str:
 
 
 def _is_skipped(kind: str, definition: Definitions, skip_prefixes: tuple[str, ...]) -> bool:
+    if kind == "exchanges":
+        return bool(definition["name"].startswith(_RESERVED))
     if definition.get("destination_type") == "exchange":
         return False
     field = {"queues": "name", "bindings": "destination"}.get(kind)

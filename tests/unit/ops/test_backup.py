@@ -213,6 +213,16 @@ def test_restore_adds_only_missing_broker_definitions_and_no_engine_queues():
     }
 
 
+def test_a_restore_does_not_wait_for_names_that_rabbitmq_never_imports():
+    to_built_in = {"source": "tickets", "destination": "amq.topic", "destination_type": "exchange"}
+    wanted = {
+        "exchanges": [{"name": "amq.rabbitmq.log"}, {"name": "tickets"}],
+        "queues": [{"name": "amq.gen-1"}],
+        "bindings": [{"source": "tickets", "destination": "amq.gen-1"}, to_built_in],
+    }
+    assert broker.missing_definitions(wanted, {}) == {"exchanges": [{"name": "tickets"}], "bindings": [to_built_in]}
+
+
 @pytest.mark.parametrize(
     ("last", "due", "said"),
     [
