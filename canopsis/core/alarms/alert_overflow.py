@@ -16,8 +16,12 @@ MAX_ALERTS = 250
 MAX_BYTES = 1_000_000
 """An alarm lists its alerts one by one until they reach this number or this size."""
 
-MAX_ENTRIES = 30
-"""With this many merged entries, further alerts are merged by their state alone."""
+MAX_ENTRIES = 500
+MAX_MERGED_BYTES = 5_000_000
+"""Once the merged entries reach this number or this size, further alerts are merged by their state alone.
+
+They then lose their team and priority. The size keeps an alarm below MongoDB's limit of 16 MB for a document.
+"""
 
 MAX_KEYS = 10_000
 """An entry that outgrows this cannot recognise every recovery. It fires until it expires or a person resolves it."""
@@ -55,7 +59,9 @@ def add_member(alerts: Sequence[Alert], alert: Alert) -> tuple[Alert | None, Ale
     """Merge an alert with those of the same source, state, team and priority. Return the old entry and the new."""
     entries = {entry.fingerprint: entry for entry in alerts if entry.overflow}
     name = "more-" + _digest(repr((alert.connector, alert.connector_name, alert.state, alert.team, alert.priority)))
-    if name not in entries and len(entries) >= MAX_ENTRIES:
+    has_too_many = name not in entries and len(entries) >= MAX_ENTRIES
+    is_too_large = sum(len(msgspec.json.encode(entry)) for entry in entries.values()) >= MAX_MERGED_BYTES
+    if has_too_many or is_too_large:
         name = f"more-{alert.state}"
     entry, key = entries.get(name), _digest(alert.id)
     if entry is None or entry.overflow is None:

@@ -1,5 +1,8 @@
 """Several alerts of one entity form one alarm, with the state of the worst firing alert."""
 
+import pytest
+
+from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alert_overflow import MAX_ALERTS
 from canopsis.core.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
@@ -96,3 +99,23 @@ def test_alerts_beyond_the_limit_are_counted_and_fire_until_their_own_recovery()
     one_left = alarm_after(*(alert(key, 0, 2, f"end-{key}") for key in keys), alarm=full)
     assert one_left.state == 1
     assert alarm_after(alert(last, 0, 3, "last"), alarm=one_left).state == 0
+
+
+def test_merged_alerts_of_forty_teams_keep_their_teams_and_priorities(monkeypatch):
+    monkeypatch.setattr(alert_overflow, "MAX_ALERTS", 1)
+    routes = [(f"team{number}", priority) for number in range(40) for priority in ("P3", "P1")]
+    alarm = alarm_after(
+        *(
+            alert(team + urgency, 2, 0, team + urgency, alert_team=team, alert_priority=urgency)
+            for team, urgency in routes
+        )
+    )
+    assert [(firing.team, firing.priority) for firing in alarm.alerts] == routes
+
+
+@pytest.mark.parametrize("limit", ["MAX_ENTRIES", "MAX_MERGED_BYTES"])
+def test_an_alarm_with_too_many_merged_alerts_stops_growing_but_counts_them(monkeypatch, limit):
+    monkeypatch.setattr(alert_overflow, "MAX_ALERTS", 1)
+    monkeypatch.setattr(alert_overflow, limit, 1)
+    alarm = alarm_after(*(alert(team, 2, 0, team, alert_team=team) for team in "abcdef"))
+    assert [firing.count for firing in alarm.alerts] == [1, 1, 4]
