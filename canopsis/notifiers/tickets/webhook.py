@@ -35,11 +35,11 @@ def deliver(message: Message, settings: TicketWebhookSettings) -> TicketReceipt:
     """Ask the webhook to open, comment on or close the ticket of the alarm. Raises DeliveryError."""
     ticket = message.ticket
     # Send "close" even without a ticket number, because the response to "open" may have been lost.
-    if ticket is not None or message.is_end:
+    if ticket is not None or (message.is_end and not message.is_past):
         return TicketReceipt(_post("close" if message.is_end else "comment", ticket, message, settings).receipt, ticket)
     response = _post("open", None, message, settings)
     made = _ticket_in(response, settings)
-    if message.is_test:
+    if message.is_test or message.is_end:
         _post("close", made, message, settings)
     if made is None:
         reason = f"{response.receipt} (no ticket number at {settings.number_path}: set number_path)"

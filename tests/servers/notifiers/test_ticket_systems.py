@@ -6,7 +6,9 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from msgspec import structs
 
+from canopsis.core.notifications.messages.context import PastProblem
 from canopsis.core.rules.notification import Filed, Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.notifier import TicketReceipt, notifier_of
@@ -88,6 +90,14 @@ def test_resolution_closes_a_ticket_whose_creation_response_was_lost(system):
 
 def test_a_resolution_alone_creates_no_ticket(system):
     assert (send(system, END).ticket, system.tickets) == (None, [])
+
+
+def test_a_past_problem_leaves_one_closed_ticket_even_when_repeated(system):
+    report = replace(END, context=structs.replace(END.context, past=PastProblem(state=2, seconds=1200)))
+    system.lost = 1
+    assert failure(system, report).again
+    filed = send(system, report).ticket
+    assert [(ticket.number, bool(ticket.end)) for ticket in system.tickets] == [(filed.number, True)]
 
 
 def test_two_receivers_on_the_same_ticket_system_create_separate_tickets(system):
