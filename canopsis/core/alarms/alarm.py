@@ -374,6 +374,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         impact: The sum of their importance.
         business_service: Set if the alarm is that of a business service itself.
         cause, followers: The alarm's place in a group. At most one is set, and a resolved alarm keeps it.
+        regrouped_at: When the ``regroup`` event that last changed that place was sent.
         with_cause: The marks, such as ``ack``, that it received only through an action on its whole group.
         pending_until: The problem notifies nobody before this time.
         failure_clocks: The failures that count towards that delay.
@@ -437,6 +438,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     assignee: Assignee | None = None
     cause: Cause | None = None
     followers: Followers | None = None
+    regrouped_at: float = 0.0
     placed: ManualGrouping | None = None
     with_cause: list[str] = msgspec.field(default_factory=list)
     maintenance: Maintenance | None = None

@@ -31,6 +31,9 @@ class GroupMembership(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    # These events are not logged, so one that a crash delivers again is not always recognised as a duplicate.
+    if event.timestamp < alarm.regrouped_at <= now:
+        return None
     wanted = msgspec.convert(event.extra, GroupMembership)
     draft, old, new = Draft(event, alarm, now), alarm.cause, wanted.cause
     if new is not None:
@@ -41,6 +44,8 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
         draft.step(LEAVE, SYSTEM, alarm.state, old.name)
         _end_inherited_marks(draft)
     draft.set(cause=new, followers=wanted.followers)
+    if draft.fields:
+        draft.set(regrouped_at=min(event.timestamp, now))
     return draft.change()
 
 

@@ -11,7 +11,7 @@ from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.group import Group, Ungroup
 from canopsis.core.event_types.regroup import GroupMembership, Regroup, open_as_follower
 from canopsis.core.event_types.snooze import Snooze
-from tests.support.core_samples import NOW, act, alarm_after, apply, check
+from tests.support.core_samples import LATER, NOW, act, alarm_after, apply, check
 
 ALARM = alarm_after(check(2, 0, "e1"))
 ALONG = {WITH_CAUSE: True}
@@ -34,7 +34,18 @@ def test_regroup_adds_a_step_only_when_the_cause_changes():
     assert steps(alarm) == ["join sw", "join core"]
     assert alarm.cause.since == NOW + 1
     group = Followers(1, 0, 1, 2, "host", "srv1")
-    assert apply(regroup(1, followers=group), ALARM).fields == {"followers"}
+    assert apply(regroup(1, followers=group), ALARM).fields == {"followers", "regrouped_at"}
+
+
+def test_a_redelivered_regroup_does_not_undo_a_newer_one():
+    earlier = regroup(1, followers=Followers(1, 0, 1, 2, "host", "srv1"))
+    alarm = alarm_after(earlier, regroup(2, "sw"), alarm=ALARM)
+    assert apply(earlier, alarm) is None
+
+
+def test_regrouping_goes_on_after_the_clock_was_set_back():
+    alarm = msgspec.structs.replace(FOLLOWER, regrouped_at=LATER + 3600)
+    assert alarm_after(regroup(2), alarm=alarm).cause is None
 
 
 def test_active_alarm_leaving_its_group_loses_inherited_ack_and_snooze():
