@@ -20,6 +20,9 @@ from canopsis.transport.consumer import Delivery
 MAX_URGENT_EVENTS = 2000
 """A normal batch follows after about this many, so that the storm's own events cannot starve."""
 
+_NO_EVENTS = b"[ ]"
+"""The body of a message that only waits for its acknowledgement. Without the space, it would be a backup's marker."""
+
 FindUrgent = Callable[[Sequence[Event]], Sequence[bool]]
 
 
@@ -29,6 +32,7 @@ class SplitMessage:
 
     original: Delivery
     urgent: Delivery
+    urgent_entities: set[str]
     rest: bytes
 
 
@@ -36,10 +40,13 @@ class ReadAhead:
     def __init__(self) -> None:
         self._entities: dict[Delivery, set[str]] = {}
         """For each buffered message that ``split`` has decoded, the entity ids of its events."""
+        self._passed: dict[Delivery, set[str]] = {}
+        """For each buffered message, the entity ids of the events that were taken out of it."""
 
     def split(self, waiting: Sequence[Delivery], find_urgent: FindUrgent) -> list[SplitMessage]:
         """Decode the newly buffered messages, and separate their urgent events from the others."""
         self._entities = {message: self._entities[message] for message in waiting if message in self._entities}
+        self._passed = {message: self._passed[message] for message in waiting if message in self._passed}
         blocked = set[str]().union(*self._entities.values())
         splits: list[SplitMessage] = []
         urgent_count = 0
@@ -50,11 +57,12 @@ class ReadAhead:
                 events = decode_batch(message.body)
             except InvalidEvent:
                 break
-            urgent, rest = [], []
+            urgent, rest, urgent_entities = [], [], set()
             bodies = msgspec.json.decode(message.body, type=list[msgspec.Raw])
             for event, body, is_urgent in zip(events, bodies, find_urgent(events), strict=True):
                 if is_urgent and event.entity_id not in blocked:
                     urgent.append(body)
+                    urgent_entities.add(event.entity_id)
                 else:
                     rest.append(body)
                     blocked.add(event.entity_id)
@@ -63,13 +71,23 @@ class ReadAhead:
             if urgent:
                 part = copy(message)
                 part.body = msgspec.json.encode(urgent)
-                splits.append(SplitMessage(message, part, msgspec.json.encode(rest) if rest else b""))
+                rest_body = msgspec.json.encode(rest) if rest else b""
+                splits.append(SplitMessage(message, urgent=part, urgent_entities=urgent_entities, rest=rest_body))
                 urgent_count += len(urgent)
         return splits
 
     def remove(self, processed: Sequence[SplitMessage]) -> list[Delivery]:
-        """Take the urgent events out of their messages. Return the messages that have no others."""
-        for split in (split for split in processed if split.rest):
-            split.original.body = split.rest
-            self._entities[split.original] = {event.entity_id for event in decode_batch(split.rest)}
-        return [split.original for split in processed if not split.rest]
+        """Take the urgent events out of their messages. Return the messages that can be acknowledged now."""
+        may_repeat = set[str]().union(*self._passed.values())
+        finished = []
+        for split in processed:
+            message = split.original
+            # If a crash repeated only an entity's earlier event, that would bring back its older facts, such as a team.
+            if not split.rest and may_repeat.isdisjoint(split.urgent_entities):
+                finished.append(message)
+                continue
+            message.body = split.rest or _NO_EVENTS
+            self._entities[message] = {event.entity_id for event in decode_batch(message.body)}
+            self._passed[message] = split.urgent_entities
+            may_repeat |= split.urgent_entities
+        return finished

@@ -55,3 +55,14 @@ def test_an_urgent_event_whose_processing_failed_keeps_its_place():
 def test_nothing_passes_an_unreadable_message():
     waiting = [delivery("queue", b"[{"), message("x2-urgent")]
     assert pass_storm(ReadAhead(), waiting) == []
+
+
+def test_a_message_is_not_acknowledged_before_an_earlier_one_about_its_entity():
+    read_ahead, waiting = ReadAhead(), [message("a1", "x1-urgent"), message("x2-urgent", "y1-urgent")]
+    assert pass_storm(read_ahead, waiting) == ["x1-urgent", "x2-urgent", "y1-urgent"]
+    waiting.append(message("y2-urgent"))
+    assert pass_storm(read_ahead, waiting) == ["y2-urgent"]
+    assert (len(waiting), ids(waiting)) == (3, ["a1"])
+
+    later = [message("x3-urgent")]
+    assert (pass_storm(read_ahead, later), later) == (["x3-urgent"], [])
