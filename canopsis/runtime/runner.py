@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import chain
+from uuid import uuid4
 
 from canopsis.core.health import THROTTLE_BACKLOG, THROTTLE_LAG
 from canopsis.core.source_health.observations import observe_dead_letter
@@ -107,6 +108,7 @@ class Runner:
         self._stop = stop
         self._store = RetryingStore(db, stop, health)
         self._fence = Fence(db, settings.process)
+        self._process_id = uuid4().hex
         self._fences = 0
         self._losses = 0
         self.intake = Intake(settings.chain, settings.process, registry)
@@ -281,7 +283,7 @@ class Runner:
         """Mark a suspected poison message as in progress. Return how many crashes it caused, or None if stopping."""
         while True:
             try:
-                return poison_messages.begin(self._db, key)
+                return poison_messages.begin(self._db, key, self._process_id)
             except StoreError as error:
                 if not self._store.wait(error, alive):
                     return None

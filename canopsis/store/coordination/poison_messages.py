@@ -6,6 +6,8 @@ so a leftover record means that the process died in between.
 
 from __future__ import annotations
 
+from uuid import uuid4
+
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.store.mongo.client import Store, store_errors
@@ -16,12 +18,17 @@ TTL_SECONDS = 86400
 INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSeconds=TTL_SECONDS),)
 
 
-def begin(db: Store, key: str) -> int:
-    """Record an attempt at a suspect message. Return how many earlier attempts crashed. Raises StoreError."""
-    change = {"$inc": {"begun": 1}, "$currentDate": {"at": True}}
+def begin(db: Store, key: str, process: str = "") -> int:
+    """Record an attempt at a suspect message. Return how many earlier attempts crashed. Raises StoreError.
+
+    ``process`` identifies the caller until it exits. Its own leftover records come from database errors, not crashes.
+    """
+    process = process or uuid4().hex
+    # Engines of 1.1.0 read ``begun`` during a rolling upgrade.
+    change = {"$addToSet": {"processes": process}, "$inc": {"begun": 1}, "$currentDate": {"at": True}}
     with store_errors("isolating a message"):
         before = db[COLLECTION].find_one_and_update({"_id": key}, change, upsert=True)
-    return 0 if before is None else int(before["begun"])
+    return 0 if before is None else len(set(before.get("processes", ())) - {process})
 
 
 def end(db: Store, key: str) -> None:
