@@ -34,8 +34,16 @@ _RESOLVED_SUBJECTS = {
 
 def outage_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
     """Return the message about the beginning of an outage or, once it has ended, about its end."""
-    if outage.key == DOWNTIME:
-        return _downtime_message(outage, host=host, destination=destination, now=now)
+    ended_unnoticed = outage.key == SITE and outage.has_ended and destination in outage.missed_beginning
+    build = _downtime_message if outage.key == DOWNTIME or ended_unnoticed else _state_message
+    return replace(
+        build(outage, host=host, destination=destination, now=now),
+        ticket=outage.tickets.get(destination),
+        reached=frozenset(outage.reached.get(destination, ())),
+    )
+
+
+def _state_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
     details = [f"- {line}" for line in outage.details[:MAX_DETAILS]]
     failed_host = outage.key.partition(":")[2]
     if outage.has_ended:
@@ -59,13 +67,12 @@ def outage_message(outage: Outage, *, host: str, destination: str, now: float) -
     happened = RESOLVED if outage.has_ended else OPENED
     alarm = _alarm(host, outage.key, state=state, began_at=outage.began_at, lines=[*lines, *outage.actions])
     alarm.updated = outage.recovered_at or outage.began_at
-    message = _message(alarm, happened, subject=subject, destination=destination, now=now)
-    return replace(message, ticket=outage.tickets.get(destination))
+    return _message(alarm, happened, subject=subject, destination=destination, now=now)
 
 
 def _downtime_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
     advice = "Unless another host did its work, nobody was paged meanwhile. Check your tools for problems of that time."
-    alarm = _alarm(host, outage.key, state=_OK, began_at=outage.began_at, lines=[*outage.details, advice])
+    alarm = _alarm(host, outage.key, state=_OK, began_at=outage.began_at, lines=[*outage.details[:MAX_DETAILS], advice])
     alarm.updated = outage.recovered_at or now
     past = PastProblem(_CRITICAL, alarm.updated - outage.began_at)
     subject = f"Canopsis was down on {host} for {format_duration(past.seconds)}"

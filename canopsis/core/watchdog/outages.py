@@ -36,6 +36,8 @@ class Outage(msgspec.Struct, kw_only=True):
         is_reported: Whether this host has tried to report it, and so must report its end.
         claim_denied_after: The ``failing_seconds`` at which another host was last seen to hold the claim to report it.
         finished: The destinations that have accepted the current message, or rejected it for good.
+        reached: For each destination with several addresses, those that already have the current message.
+        missed_beginning: The destinations to which its first message could not be delivered.
         has_reached_somebody: Whether a destination has accepted a message about it.
         retry_at: When the other destinations are tried again.
         tickets: The tickets that its first message opened, by destination.
@@ -52,6 +54,8 @@ class Outage(msgspec.Struct, kw_only=True):
     is_reported: bool = False
     claim_denied_after: float = REPORT_AFTER
     finished: list[str] = []
+    reached: dict[str, list[str]] = {}
+    missed_beginning: set[str] = set()
     has_reached_somebody: bool = False
     retry_at: float = 0.0
     tickets: dict[str, FiledTicket] = {}
@@ -102,4 +106,4 @@ def _note_recovery(outage: Outage, elapsed: float, now: float) -> None:
         return
     outage.healthy_seconds += elapsed
     if outage.healthy_seconds >= END_AFTER:
-        outage.has_ended, outage.finished, outage.retry_at = True, [], 0.0
+        outage.has_ended, outage.finished, outage.reached, outage.retry_at = True, [], {}, 0.0

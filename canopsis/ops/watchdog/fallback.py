@@ -39,6 +39,7 @@ class DeliveryOutcome:
     text: str
     may_retry: bool = False
     ticket: FiledTicket | None = None
+    reached: Sequence[str] = ()
 
 
 def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
@@ -94,10 +95,11 @@ class Fallback:
                     (result.receipt, result.ticket) if isinstance(result, TicketReceipt) else (result, None)
                 )
                 outcomes[name] = DeliveryOutcome(True, bounded(receipt), ticket=ticket)
+            elif isinstance(error, DeliveryError):
+                outcomes[name] = DeliveryOutcome(False, bounded(str(error)), error.again, reached=error.reached)
             elif isinstance(error, CanopsisError):
                 # A missing mail server or a wrong setting can still be corrected.
-                may_retry = error.again if isinstance(error, DeliveryError) else True
-                outcomes[name] = DeliveryOutcome(False, bounded(str(error)), may_retry)
+                outcomes[name] = DeliveryOutcome(False, bounded(str(error)), may_retry=True)
             else:
                 _LOG.error("the notifier of %s failed", name, exc_info=error)
                 outcomes[name] = DeliveryOutcome(False, f"the notifier failed with {type(error).__name__}", True)

@@ -207,7 +207,13 @@ class Watchdog:
             for name, outcome in outcomes.items():
                 what = f"the {'end' if outage.has_ended else 'beginning'} of the outage of {outage.key}"
                 self._log_once(f"reporting to {name}", f"{what}: {outcome.text}")
-                outage.has_reached_somebody |= outcome.is_delivered
+                outage.has_reached_somebody |= outcome.is_delivered or bool(outcome.reached)
+                if outcome.reached:
+                    outage.reached.setdefault(name, []).extend(outcome.reached)
+                if outcome.is_delivered:
+                    outage.missed_beginning.discard(name)
+                elif not outage.has_ended:
+                    outage.missed_beginning.add(name)
                 if not outcome.may_retry:
                     outage.finished.append(name)
                 if outcome.ticket is not None:

@@ -166,6 +166,30 @@ def test_a_failing_receiver_is_retried_and_does_not_hold_back_the_others(site, t
     assert hook.bodies[0]["alarm_id"] == hook.bodies[1]["alarm_id"]
 
 
+def test_a_receiver_that_missed_the_beginning_of_an_outage_gets_it_as_a_past_problem(site, tmp_path, hook):
+    site.save("receiver", "hook", notifier="webhook", settings={"url": hook.url})
+    site.save("notification-settings", "default", fallback=["hook", "boss@example.org"])
+    site.start(tmp_path)
+    hook.statuses.append(503)
+    site.run(130, DOWN)
+    site.run(60)
+    assert [body["happened"] for body in hook.bodies] == [["opened", "resolve"]]
+    assert site.subjects() == [IS_DOWN, WORKS_AGAIN]
+
+
+def test_a_retry_goes_only_to_the_numbers_that_lack_the_message(site, tmp_path, hook):
+    ann, bob = "+15555550100", "+15555550101"
+    sms = {"url": hook.url, "to": [ann, bob], "format": "json", "fields": {"to": "{{ to }}", "text": "{{ text }}"}}
+    site.save("receiver", "phones", notifier="sms", settings=sms)
+    site.save("notification-settings", "default", fallback=["phones"])
+    site.start(tmp_path)
+    hook.statuses.append(503)
+    site.run(200, DOWN)
+    assert [body["to"] for body in hook.bodies] == [bob, ann]
+    site.run(60)
+    assert [body["to"] for body in hook.bodies[2:]] == [ann, bob]
+
+
 def test_whoever_is_on_call_at_the_time_of_the_outage_is_notified(site, tmp_path):
     site.now = 2_000_000_000.0  # 03:33 UTC
     for name in ("ann", "bob"):
