@@ -13,13 +13,14 @@ import msgspec
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
-from canopsis.core.notifications.messages.message import Message
+from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.core.notifications.recipients.receiver import NO_PHONE_NUMBER
 from canopsis.core.on_call.contact import PHONE_NUMBER, PHONE_NUMBER_HINT, normalize_phone_number
 from canopsis.core.text import Language
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpSettings, basic, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
+from canopsis.notifiers.paging.actions import is_page
 from canopsis.notifiers.phones import twiml
 from canopsis.notifiers.texts import fitted, subject_of
 
@@ -96,10 +97,20 @@ def deliver(message: Message, settings: TwilioVoiceSettings) -> Receipt:
 
 def _deserves_call(message: Message) -> bool:
     if message.folded:
-        return any(_is_paging(item.happened) for item in message.folded)
+        return any(map(_item_deserves_call, message.folded))
+    if message.is_test or message.is_past or is_page(message):
+        return True
     if message.is_end:
         return False
-    return message.is_test or message.context.occasion != "update" or _is_paging(message.happened)
+    return message.context.occasion != "update" or _is_paging(message.happened)
+
+
+def _item_deserves_call(item: DigestItem) -> bool:
+    if (alarm := item.alarm) is None:
+        return _is_paging(item.happened)
+    # The direction goes by the number of the state, so the change from unknown (3) to critical (2) is "down".
+    turned_critical = alarm.status == "critical" and TRANSITION_STEP_TYPES["state", False] in item.happened
+    return alarm.is_past or turned_critical or _is_paging(item.happened)
 
 
 def _is_paging(happened: tuple[str, ...]) -> bool:

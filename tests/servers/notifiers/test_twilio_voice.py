@@ -11,7 +11,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
+from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.errors import InputError
 from canopsis.notifiers.phones import twilio_voice
 from tests.support.messages import DIGEST, END, LONG, MARKED, PROBLEM, TEST, failure, message, send
@@ -104,7 +105,19 @@ def test_any_subject_makes_valid_twiml(twilio, name):
 @pytest.mark.parametrize("update", [END, message("ack"), message("statedec", state=1), message("comment")])
 def test_an_alarm_update_places_no_call(twilio, update):
     assert send(KIND, update, twilio.settings()).startswith("no call was made")
+    assert send(KIND, build_digest([update, END]), twilio.settings()).startswith("no call was made")
     assert twilio.calls == []
+
+
+@pytest.mark.parametrize(
+    "page",
+    [message("statedec", state=2), replace(END, context=MessageContext(occasion="problem", past=PastProblem(2, 600)))],
+    ids=["from unknown to critical", "a past problem"],
+)
+def test_a_page_that_looks_like_a_recovery_places_a_call_alone_and_in_a_digest(twilio, page):
+    send(KIND, page, twilio.settings())
+    send(KIND, build_digest([page, message("resolve", state=0, alarm_id="other")]), twilio.settings())
+    assert len(twilio.calls) == 2
 
 
 @pytest.mark.parametrize(
