@@ -77,9 +77,11 @@ def _actions(message: Message) -> list[Action]:
 
 
 def _ends_acknowledgement(message: Message) -> bool:
-    """Whether a page must reach people who have acknowledged the alert: the problem is worse, or its mute has ended."""
+    """Whether a page must reach people who have acknowledged the alert: it is worse, unmuted, or paged by hand."""
     if not is_page(message):
         return False
+    if message.context.request is not None:
+        return True
     occasion = message.context.occasion
     if message.alert.get("ack"):
         # The alarm's own acknowledgement still holds, but it does not cover a follower that is new or worse.

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.messages.context import MessageContext, PageRequest
 from canopsis.core.watchdog.findings import SITE
 from canopsis.core.watchdog.messages import outage_message
 from canopsis.core.watchdog.outages import Outage
@@ -243,8 +243,11 @@ def test_a_warning_that_turns_critical_raises_the_urgency_of_its_alert(kind, ser
     assert service.live_alerts == [["a1", "open", urgency]]
 
 
-def page_for(occasion, happened="reminder", **alarm):
-    return replace(message(happened, **alarm), context=MessageContext(occasion=occasion))
+def page_for(occasion, happened="reminder", request=None, **alarm):
+    return replace(message(happened, **alarm), context=MessageContext(occasion=occasion, request=request))
+
+
+BY_HAND = PageRequest(kind="page", to=("pager",), author="ann", note="", at=0.0)
 
 
 @of(*PAGERS)
@@ -254,6 +257,7 @@ def page_for(occasion, happened="reminder", **alarm):
         pytest.param(page_for("worse", "stateinc"), "open", id="worse"),
         pytest.param(page_for("resumed"), "open", id="a mute has ended"),
         pytest.param(page_for("new_followers", ack=ACK), "open", id="a follower joins an acknowledged cause"),
+        pytest.param(page_for("problem", "page", BY_HAND, ack=ACK), "open", id="a page by hand"),
         pytest.param(page_for("reminder"), "acknowledged", id="reminder"),
         pytest.param(page_for("escalation", "escalation"), "acknowledged", id="next step"),
         pytest.param(message("stateinc", ack=ACK), "acknowledged", id="acknowledged until it is OK"),
