@@ -55,6 +55,9 @@ FIRST_PAUSE, MAX_PAUSE = 5.0, 600.0
 MAX_BACKOFF = 60.0
 """The maximum backoff in seconds for an unavailable receiver. None of its messages are attempted meanwhile."""
 
+MAX_PARTIAL_PAUSE = 30.0
+"""The longest retry delay for a message that some recipients have. It also gives way to one that has waited so long."""
+
 _LOG = logging.getLogger(__name__)
 
 
@@ -307,7 +310,7 @@ class DeliveryTurn:
     def _record_failure(self, claimed: ClaimedNotification, error: DeliveryError) -> None:
         # Prefer ``_claimed``: it has the rendered subject, which is stored with the failure.
         self._retry_or_give_up(self._claimed or claimed, error)
-        if error.again:
+        if error.again and not _is_partial(error, claimed.reached):
             self._back_off(error.after)
 
     def _back_off(self, retry_after: float = 0.0) -> None:
@@ -365,7 +368,7 @@ class DeliveryTurn:
             receipt = self._optional.deliver(message, send)
             is_unavailable = False
         except DeliveryError as error:
-            is_unavailable = error.again
+            is_unavailable = error.again and not _is_partial(error, message.reached)
             raise
         finally:
             self._has_recovered |= held.failures > 0 and not is_unavailable
@@ -397,9 +400,18 @@ class DeliveryTurn:
         """Schedule a retry of a failed message, or mark it as permanently failed."""
         reason, options, now = bounded(str(error)), self._snapshot.options, self._snapshot.now
         is_within_limits = claimed.attempts < options.attempts and now - claimed.queued < options.give_up
-        if error.again and is_within_limits:
-            pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), MAX_PAUSE)
+        is_partial = _is_partial(error, claimed.reached)
+        # An alarm's messages go in order, so one full mailbox would keep its later pages from the rest of the list.
+        is_stuck = is_partial and not error.reached
+        must_give_way = is_stuck and self._ask(notifications.has_untried, self.lane, now - MAX_PARTIAL_PAUSE)
+        if error.again and is_within_limits and not must_give_way:
+            pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), MAX_PARTIAL_PAUSE if is_partial else MAX_PAUSE)
             self._ask(notifications.schedule_retry, claimed, reason, now + max(pause, error.after), error.reached)
         else:
             _LOG.warning("the notification %s of the %s %s failed: %s", claimed.id, *self.lane, reason)
             self._ask(notifications.mark_failed, claimed, reason)
+
+
+def _is_partial(error: DeliveryError, reached_before: frozenset[str]) -> bool:
+    """Return whether a failure concerns only some recipients of a list, so that the receiver is still available."""
+    return bool(error.reached or reached_before) and not error.after

@@ -340,6 +340,13 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
     return None if first is None or first["wake_at"] > now else _claim(db, first, now + seconds)
 
 
+def has_untried(db: Store, lane: Lane, queued_before: float) -> bool:
+    """Return whether a notification from before this time still waits for its first attempt. Raises StoreError."""
+    untried = lane.waiting | {"attempts": 0, "wake_at": {"$gt": 0, "$lte": queued_before}}
+    with store_errors("reading notifications"):
+        return db[COLLECTION].find_one(untried, ["_id"], hint=f"by_{lane.field}") is not None
+
+
 def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
     """Return the pending notification of each of these delivery queues that has exactly one. Raises StoreError.
 

@@ -281,6 +281,24 @@ def test_deliveries_to_an_unavailable_receiver_back_off(out, asked, rest):
     assert opened("b")[0] in out.after(1)
 
 
+@pytest.mark.parametrize(("host", "wait", "first_state"), [("b", 0, "waiting"), ("a", 60, "failed")])
+def test_a_full_mailbox_does_not_hold_up_pages_to_the_rest_of_its_list(out, host, wait, first_state):
+    out.restart(attempts=100, give_up=86_400.0)
+    out.receiver()
+    first = out.put("a")
+    out.error = DeliveryError("452 for bob", again=True, reached=["ann"])
+    out.after()
+    out.error = DeliveryError("452 for bob", again=True)
+    for _ in range(8):
+        out.after(600)
+
+    page = out.put(host, "stateinc")
+    out.after(wait)
+    out.after(1)
+    assert out.row(page)["attempts"] == 1
+    assert out.row(first)["state"] == first_state
+
+
 def test_a_resolution_waits_for_the_earlier_message_of_another_rule(out):
     out.receiver()
     out.put("a", rule="first"), out.put("a", "resolve", rule="second")
