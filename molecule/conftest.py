@@ -54,7 +54,9 @@ def login(variables: dict[str, Any]) -> Any:  # noqa: ANN401  testinfra's hosts 
     """Return a testinfra host, logged in as root."""
     url = f"ssh://root@{variables['ansible_host']}:{variables['ansible_port']}"
     key = variables["ansible_ssh_private_key_file"]
-    return testinfra.get_host(url, ssh_identity_file=key, ssh_extra_args=variables["ansible_ssh_common_args"])
+    # A host without power closes no connection. Give up on it after five minutes, which is longer than any freeze.
+    options = variables["ansible_ssh_common_args"] + " -o ServerAliveInterval=10 -o ServerAliveCountMax=30"
+    return testinfra.get_host(url, ssh_identity_file=key, ssh_extra_args=options)
 
 
 @pytest.fixture

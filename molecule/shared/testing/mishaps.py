@@ -56,7 +56,8 @@ def _engine(verb: str, name: str) -> None:
 def is_up(host: Any) -> bool:
     # testinfra raises RuntimeError when SSH cannot connect.
     with suppress(RuntimeError):
-        return host.run("systemctl is-system-running --wait").stdout.strip() in ("running", "degraded")
+        # With --wait, this could block beyond the caller's time limit.
+        return host.run("systemctl is-system-running").stdout.strip() in ("running", "degraded")
     return False
 
 
