@@ -106,6 +106,7 @@ UNPUBLISHED_FIELDS = WAKE_AT | {
     "alerts",
     "last_event",
     "events_count",
+    "regrouped_at",
     "muted",
     "swings",
     "failure_clocks",
