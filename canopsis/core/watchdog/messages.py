@@ -75,7 +75,8 @@ def _downtime_message(outage: Outage, *, host: str, destination: str, now: float
     alarm = _alarm(host, outage.key, state=_OK, began_at=outage.began_at, lines=[*outage.details[:MAX_DETAILS], advice])
     alarm.updated = outage.recovered_at or now
     past = PastProblem(_CRITICAL, alarm.updated - outage.began_at)
-    subject = f"Canopsis was down on {host} for {format_duration(past.seconds)}"
+    where = f"on {host}" if outage.key == DOWNTIME else f"(seen from {host})"
+    subject = f"Canopsis was down {where} for {format_duration(past.seconds)}"
     message = _message(alarm, RESOLVED, subject=subject, destination=destination, now=now)
     # A pager ignores the end of an incident that it does not know. It opens and closes one for a past problem.
     return replace(message, happened=(OPENED, RESOLVED), context=MessageContext(occasion="problem", past=past))

@@ -174,6 +174,7 @@ def test_a_receiver_that_missed_the_beginning_of_an_outage_gets_it_as_a_past_pro
     site.run(130, DOWN)
     site.run(60)
     assert [body["happened"] for body in hook.bodies] == [["opened", "resolve"]]
+    assert "Canopsis was down (seen from h1) for 2m" in hook.bodies[0]["subject"]
     assert site.subjects() == [IS_DOWN, WORKS_AGAIN]
 
 
