@@ -374,7 +374,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         impact: The sum of their importance.
         business_service: Set if the alarm is that of a business service itself.
         cause, followers: The alarm's place in a group. At most one is set, and a resolved alarm keeps it.
-        regrouped_at: When the ``regroup`` event that last changed that place was sent.
+        regrouped_at: The time of the last ``regroup`` event that changed ``cause`` or ``followers``.
         with_cause: The marks, such as ``ack``, that it received only through an action on its whole group.
         pending_until: The problem notifies nobody before this time.
         failure_clocks: The failures that count towards that delay.

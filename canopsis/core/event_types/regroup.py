@@ -31,7 +31,7 @@ class GroupMembership(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    # These events are not logged, so one that a crash delivers again is not always recognised as a duplicate.
+    # Ignore an outdated event that was redelivered. Duplicate detection misses it, as it is not in the event log.
     if event.timestamp < alarm.regrouped_at <= now:
         return None
     wanted = msgspec.convert(event.extra, GroupMembership)

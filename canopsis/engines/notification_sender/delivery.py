@@ -56,7 +56,10 @@ MAX_BACKOFF = 60.0
 """The maximum backoff in seconds for an unavailable receiver. None of its messages are attempted meanwhile."""
 
 MAX_PARTIAL_PAUSE = 30.0
-"""The longest retry delay for a message that some recipients have. It also gives way to one that has waited so long."""
+"""The longest retry delay, in seconds, for a message that has reached only some recipients of a list.
+
+Its retries stop when another message to that list has waited this long for its first attempt.
+"""
 
 _LOG = logging.getLogger(__name__)
 
@@ -401,7 +404,7 @@ class DeliveryTurn:
         reason, options, now = bounded(str(error)), self._snapshot.options, self._snapshot.now
         is_within_limits = claimed.attempts < options.attempts and now - claimed.queued < options.give_up
         is_partial = _is_partial(error, claimed.reached)
-        # An alarm's messages go in order, so one full mailbox would keep its later pages from the rest of the list.
+        # An alarm's messages are sent in order. Retries for one full mailbox would delay everybody's next page.
         is_stuck = is_partial and not error.reached
         must_give_way = is_stuck and self._ask(notifications.has_untried, self.lane, now - MAX_PARTIAL_PAUSE)
         if error.again and is_within_limits and not must_give_way:

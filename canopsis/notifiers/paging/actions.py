@@ -77,7 +77,10 @@ def _actions(message: Message) -> list[Action]:
 
 
 def _ends_acknowledgement(message: Message) -> bool:
-    """Whether a page must reach people who have acknowledged the alert: it is worse, unmuted, or paged by hand."""
+    """Whether a page must reach people who have acknowledged the alert in the paging service.
+
+    It must if the problem got worse, if its mute has ended, or if an operator requested the page.
+    """
     if not is_page(message):
         return False
     if message.context.request is not None:

@@ -108,7 +108,7 @@ def _deserves_call(message: Message) -> bool:
 def _item_deserves_call(item: DigestItem) -> bool:
     if (alarm := item.alarm) is None:
         return _is_paging(item.happened)
-    # The direction goes by the number of the state, so the change from unknown (3) to critical (2) is "down".
+    # A change from unknown (3) to critical (2) is recorded as a decrease, although the problem got worse.
     turned_critical = alarm.status == "critical" and TRANSITION_STEP_TYPES["state", False] in item.happened
     return alarm.is_past or turned_critical or _is_paging(item.happened)
 

@@ -21,7 +21,10 @@ MAX_URGENT_EVENTS = 2000
 """A normal batch follows after about this many, so that the storm's own events cannot starve."""
 
 _NO_EVENTS = b"[ ]"
-"""The body of a message that only waits for its acknowledgement. Without the space, it would be a backup's marker."""
+"""The body of a message whose events are all processed, but which must not be acknowledged yet.
+
+The space distinguishes it from ``marks.BODY``, the empty array that a backup sends through the queues.
+"""
 
 FindUrgent = Callable[[Sequence[Event]], Sequence[bool]]
 
@@ -82,7 +85,8 @@ class ReadAhead:
         finished = []
         for split in processed:
             message = split.original
-            # If a crash repeated only an entity's earlier event, that would bring back its older facts, such as a team.
+            # Acknowledge an entity's messages in order. If the broker redelivered only the older one after a crash,
+            # its team, owner or parents would overwrite the newer values.
             if not split.rest and may_repeat.isdisjoint(split.urgent_entities):
                 finished.append(message)
                 continue
