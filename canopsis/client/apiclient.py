@@ -25,7 +25,8 @@ _CONNECT_TIMEOUT = 5.0
 _MIN_STREAM_TIMEOUT = 15.0
 """An idle stream sends a message only every five seconds."""
 
-_UNAVAILABLE_STATUSES = (408, 429, 502, 503, 504)
+_FAILOVER_STATUSES = (502, 503, 504)
+_UNAVAILABLE_STATUSES = (408, 429, *_FAILOVER_STATUSES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,15 +99,19 @@ class Api:
         query: Mapping[str, object] | None = None,
         content_type: str = _JSON,
         headers: Mapping[str, str] | None = None,
+        idempotent: bool = False,
     ) -> ApiResponse:
         """Send a request and return the response, even for an error status. None values in ``query`` are omitted.
+
+        If a web server cannot be reached, the next is tried. An ``idempotent`` request also moves on from a server
+        that hangs or is unavailable. Other requests do not, because that server may have executed them.
 
         Raises SiteAwayError if no server responds in time, and SiteError if the key or a certificate is rejected.
         """
         all_headers = {_HEADER: self._settings.authkey, "Accept": _JSON, **(headers or {})}
         if body is not None:
             all_headers["Content-Type"] = content_type
-        response = self._ask(method, _target(path, query or {}), body, all_headers)
+        response = self._ask(method, _target(path, query or {}), body, all_headers, idempotent=idempotent)
         if response.status == HTTPStatus.UNAUTHORIZED:
             response.require_success(f"{self._urls[0]} refuses the authkey in {self._settings.source}")
         if response.is_unavailable:
@@ -156,12 +161,12 @@ class Api:
                 silent_urls[url] = self._reason(url, error)
         return silent_urls
 
-    def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> ApiResponse:
-        """Send a request to the first web server that can be reached.
-
-        A request that fails after it was sent is not tried on another server, because it may have been executed.
-        """
+    def _ask(
+        self, method: str, target: str, body: bytes | None, headers: Mapping[str, str], *, idempotent: bool
+    ) -> ApiResponse:
+        """Try the web servers in turn, each at most once, and return the last response."""
         failures = {}
+        response = None
         for url in tuple(self._urls):
             parts = urlsplit(url)
             base = parts._replace(path=quote(parts.path, safe=_SAFE)).geturl()
@@ -169,15 +174,19 @@ class Api:
                 # The slash keeps a path from becoming part of the host name.
                 got = self._client.request(method, f"{base}/{target.removeprefix('/')}", body, headers)
             except HttpError as error:
-                if error.sent:
+                if error.sent and not idempotent:
                     self._try_last(url)
                     raise self._failure({url: error}) from None
                 failures[url] = error
             else:
                 self._urls.sort(key=lambda other: other != url)
                 wait = 0.0 if got.retry_after is None else max(got.retry_after, 1.0)
-                return ApiResponse(got.status, got.reason, got.content, got.content_type, wait)
-        raise self._failure(failures)
+                response = ApiResponse(got.status, got.reason, got.content, got.content_type, wait)
+                if not idempotent or response.status not in _FAILOVER_STATUSES:
+                    break
+        if response is None:
+            raise self._failure(failures)
+        return response
 
     def _try_last(self, failed_url: str) -> None:
         self._urls.sort(key=lambda url: url == failed_url)

@@ -167,7 +167,7 @@ class Client:
         path = f"{PREFIX}/{path.removeprefix(PREFIX).lstrip('/')}"
         content = body if body is None or isinstance(body, bytes) else msgspec.json.encode(body)
         send = partial(self._api.call, method, path, content, query=_encode_query(query or {}), headers=headers)
-        response = self._sender.retry(send) if may_repeat else send()
+        response = self._sender.retry(partial(send, idempotent=True)) if may_repeat else send()
         if response.is_unavailable:
             raise SiteAwayError(f"{method} {path}: {response.problem()}")
         response.require_success(f"{method} {path}")

@@ -94,7 +94,9 @@ class Sender:
         self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
     ) -> ApiResponse:
         """POST an idempotent request with retries, and return the last response. Raises SiteAwayError and SiteError."""
-        return self.retry(lambda: self._api.call("POST", path, body, query=query, content_type=content_type))
+        return self.retry(
+            lambda: self._api.call("POST", path, body, query=query, content_type=content_type, idempotent=True)
+        )
 
     def retry(self, request: Callable[[], ApiResponse]) -> ApiResponse:
         """Repeat an idempotent request while the API is unavailable. Raises SiteAwayError and SiteError."""

@@ -19,10 +19,12 @@ class RetryingApi(Api):
     def __init__(self, settings: ClientSettings) -> None:
         super().__init__(replace(settings, timeout=max(settings.timeout, TIMEOUT)))
 
-    def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> ApiResponse:
+    def _ask(
+        self, method: str, target: str, body: bytes | None, headers: Mapping[str, str], *, idempotent: bool
+    ) -> ApiResponse:
         deadline = time.monotonic() + TIMEOUT
         while True:
-            response = super()._ask(method, target, body, headers)
+            response = super()._ask(method, target, body, headers, idempotent=idempotent)
             is_busy = response.status == HTTPStatus.SERVICE_UNAVAILABLE and response.retry_after > 0
             if not is_busy or time.monotonic() + response.retry_after > deadline:
                 return response

@@ -129,7 +129,9 @@ class Forwarder:
             _LOG.error("the site rejects a message (%s), which is kept as %s", response.problem(), path)
 
     def _post(self, api: Api, messages: list[msgspec.Raw]) -> ApiResponse:
-        return api.call("POST", f"{PREFIX}/sources/gateway/{self._name}", msgspec.json.encode(messages))
+        return api.call(
+            "POST", f"{PREFIX}/sources/gateway/{self._name}", msgspec.json.encode(messages), idempotent=True
+        )
 
     def _discard(self, file: SpoolFile, error: Exception) -> None:
         _LOG.error("%s is damaged, and is not sent: %s", file.path, error)
@@ -142,7 +144,7 @@ class Forwarder:
         if time.monotonic() >= self._next_status:
             self._next_status = time.monotonic() + STATUS_SECONDS
             event = status_event(self._name, self._counters.snapshot(), time.time())
-            response = api.call("POST", f"{PREFIX}/events", msgspec.json.encode(event))
+            response = api.call("POST", f"{PREFIX}/events", msgspec.json.encode(event), idempotent=True)
             if not response.good:
                 _LOG.warning("the site does not accept the gateway's state: %s", response.problem())
 

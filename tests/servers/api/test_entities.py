@@ -391,7 +391,7 @@ def test_reimporting_an_export_preserves_unusual_parents_set_by_events(api):
 def run(api, monkeypatch, capsys):
     """Run ``canopsis entities`` against the application; return its exit code and all that it printed."""
 
-    def ask(_self, method, target, body, headers):
+    def ask(_self, method, target, body, headers, **_options):
         got = api.client.open(target, method=method, data=body, headers=headers)
         return apiclient.ApiResponse(got.status_code, "", got.data, got.mimetype)
 

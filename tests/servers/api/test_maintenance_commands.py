@@ -53,7 +53,7 @@ def site(database, db, monkeypatch):
 def run(site, monkeypatch, capsys):
     """Run a command as an operator in Paris; return its exit code, its output and its errors."""
 
-    def ask(_self, method, target, body, headers):
+    def ask(_self, method, target, body, headers, **_options):
         got = site.client.open(target, method=method, data=body, headers=headers)
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 

@@ -189,7 +189,7 @@ def test_the_example_of_the_manual_is_applied_to_an_empty_site(database, db):
 def run(site, monkeypatch, capsys):
     """Run ``canopsis on-call`` as an operator in Paris; return its exit code and its lines without padding."""
 
-    def ask(_self, method, target, body, headers):
+    def ask(_self, method, target, body, headers, **_options):
         got = site.client.open(target, method=method, data=body, headers=headers)
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 

@@ -43,7 +43,7 @@ def api(site, database, db, monkeypatch):
 
 @pytest.fixture
 def run(api, monkeypatch, capsys):
-    def ask(_self, method, target, body, headers):
+    def ask(_self, method, target, body, headers, **_options):
         got = api.client.open(target, method=method, data=body, headers=headers)
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 

@@ -12,6 +12,7 @@ from canopsis.client.settings import ClientSettings
 from canopsis.gateway import forwarder
 from canopsis.gateway.counters import Counters
 from canopsis.gateway.spool import MessageSpool, waiting_files
+from tests.servers.ops.http_server import reply, serving
 from tests.servers.store.test_inbound_formats import KEY, database, site  # noqa: F401 - fixtures
 from tests.support.servers import HOST, eventually
 
@@ -40,15 +41,15 @@ def forwarding(site, tmp_path, monkeypatch):  # noqa: F811
             return
 
     @contextmanager
-    def run(lines, intercept=lambda _body: None):
+    def run(lines, intercept=lambda _body: None, earlier_urls=()):
         spool, stop = MessageSpool(tmp_path, 1 << 30), threading.Event()
         common = {"kind": "syslog", "received": site.now}
         messages = [common | {"id": f"{number:x}", "raw": x, "message": x} for number, x in enumerate(lines)]
         spool.append([json.dumps(message).encode() for message in messages])
         with HTTPServer((HOST, 0), Proxy) as proxy:
             proxy.intercept, proxy.accepted, proxy.counters = intercept, [], Counters(tmp_path)
-            api = Api(ClientSettings((f"http://{HOST}:{proxy.server_port}",), KEY))
-            sender = forwarder.Forwarder("gw1", spool, proxy.counters, lambda: api)
+            settings = ClientSettings((*earlier_urls, f"http://{HOST}:{proxy.server_port}"), KEY)
+            sender = forwarder.Forwarder("gw1", spool, proxy.counters, lambda: Api(settings))
             thread = threading.Thread(target=sender.run, args=(stop,))
             threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
             thread.start()
@@ -94,3 +95,11 @@ def test_a_site_outage_quarantines_no_message(forwarding, status, failing):
     outage = iter([status] * 40)
     with forwarding(["first", "last"], lambda body: next(outage, None) if failing in body else None) as proxy:
         assert proxy.accepted == ["first", "last"]
+
+
+def test_messages_go_to_the_next_web_server_when_the_first_has_lost_its_broker(forwarding):
+    with (
+        serving(lambda request: reply(request, 503, b"{}", Retry_After="5")) as port,
+        forwarding(["disk failed"], earlier_urls=[f"http://{HOST}:{port}"]) as proxy,
+    ):
+        assert proxy.accepted == ["disk failed"]

@@ -12,6 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from canopsis.client.apiclient import Api
+from canopsis.client.sending import Sender
 from canopsis.client.settings import ClientSettings
 from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.host import probes
@@ -143,6 +144,15 @@ def test_an_unanswered_post_is_not_retried_on_another_server():
         with pytest.raises(SiteError):
             api.call("POST", "/api/v1/events", b"{}")
     assert asked == []
+
+
+@pytest.mark.parametrize("fault", ["hangs", 502, 503])
+def test_an_event_goes_to_the_next_web_server_when_the_first_fails(fault):
+    faulty = serving_bytes(b"") if fault == "hangs" else serving(lambda request: reply(request, fault, b""))
+    with faulty as first, serving(lambda request: reply(request, 202, b"{}")) as second:
+        urls = (f"http://127.0.0.1:{first}", f"http://127.0.0.1:{second}")
+        [result] = Sender(Api(ClientSettings(urls, "the-key", timeout=2))).send([{"component": "db1"}])
+    assert result.error == ""
 
 
 def test_an_unresolvable_host_name_raises_a_site_error(monkeypatch):

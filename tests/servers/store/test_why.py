@@ -108,7 +108,7 @@ def in_paris():
 def run(site, monkeypatch, capsys):
     """Run a command as an operator in Paris; return its exit code and what it prints."""
 
-    def ask(_self, method, target, body, headers):
+    def ask(_self, method, target, body, headers, **_options):
         site.web.now = site.now
         got = site.web.client.open(target, method=method, data=body, headers=headers)
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)

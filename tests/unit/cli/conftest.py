@@ -40,6 +40,7 @@ def api(prefix, monkeypatch):
         *,
         query: Mapping[str, object] | None = None,
         content_type: str = "application/json",
+        idempotent: bool = False,  # noqa: ARG001 - the fake has no second server
     ) -> ApiResponse:
         given = {name: value for name, value in (query or {}).items() if value is not None}
         asked = Asked(method, path, body, given, content_type)
