@@ -160,4 +160,6 @@ def _result(event_id: str, entry: Mapping[str, Any], response: ApiResponse) -> S
         return SendResult(str(entry.get("event_id", event_id)), warnings=warnings)
     hint = ", which is not a response of the event API: check url in client.conf" if response.good and not entry else ""
     error = str(entry.get("detail") or response.problem() + hint)
-    return SendResult(event_id, error, str(entry.get("field", "")), unread=response.status not in _VALIDATED_STATUSES)
+    is_proxy_error = response.status == HTTPStatus.BAD_REQUEST and "json" not in response.content_type
+    unread = is_proxy_error or response.status not in _VALIDATED_STATUSES
+    return SendResult(event_id, error, str(entry.get("field", "")), unread=unread)

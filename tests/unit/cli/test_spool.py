@@ -153,6 +153,13 @@ def test_unexpected_http_response_fails_and_keeps_the_event_spooled(api, folder,
     assert (flush(folder), sent(api)) == (0, ["a"])
 
 
+def test_a_400_from_a_proxy_keeps_the_event_spooled(api, folder):
+    api.respond = lambda _asked: ApiResponse(400, "Bad Request", b"<h1>This port needs HTTPS</h1>", "text/html")
+    assert (send(folder, "a"), flush(folder)) == (1, 1)
+    keep(api, folder)
+    assert (flush(folder), sent(api)) == (0, ["a"])
+
+
 def test_entire_input_is_spooled_after_one_failed_attempt(api, folder, tmp_path, capsys):
     (tmp_path / "in").write_text('{"component": "a"}\n' * 3)
     api.respond = raise_unavailable
