@@ -10,7 +10,7 @@ from typing import Any
 
 from canopsis.core.event_types import FIELDS
 from canopsis.core.events.event import Event as Declared
-from canopsis.core.events.nsca import check_of, is_check
+from canopsis.core.events.nsca import SEPARATOR, check_of, is_check
 from canopsis.errors import InputError
 from canopsis.formats import spreadsheets
 
@@ -37,7 +37,8 @@ def read_json(lines: Iterable[str]) -> Iterator[ParsedEvent]:
     if first is None:
         return
     if is_check(first[1]):
-        yield from (_parse_nsca(number, line) for number, line in chain([first], iterator) if line.strip())
+        for number, line in chain([first], iterator):
+            yield from (_parse_nsca(number, check) for check in line.split(SEPARATOR) if check.strip())
         return
     if _decode(first[1]) is None:
         yield from _parse_multiline("\n" * (first[0] - 1) + first[1] + "".join(line for _, line in iterator))

@@ -9,6 +9,9 @@ from canopsis.errors import InvalidEvent
 
 LINES = "host, service, state and output, separated by tabs; a host check has no service"
 
+SEPARATOR = "\x17"
+"""The character (ETB) that send_nsca expects between results. Its old versions expect a newline."""
+
 _STATES = ("0", "1", "2", "3")
 _HOST_STATES = {"0": 0, "1": 2, "2": 3}
 """Maps the Nagios host states (up, down, unreachable) to Canopsis states."""
@@ -25,7 +28,10 @@ def check_of(line: object) -> dict[str, Any]:
     if len(parts) > 2 and parts[1].strip() in _HOST_STATES and parts[2].strip() not in _STATES:
         return plugin_check(parts[0], None, parts[1].strip(), "\t".join(parts[2:]))
     if len(parts) == 4:
-        return plugin_check(parts[0], parts[1], parts[2].strip(), parts[3])
+        host, service, state, output = parts
+        # send_nsca reads an empty service as a host check, where 1 is DOWN. Other scripts rely on 2 being critical.
+        is_host_down = not service and state.strip() == "1"
+        return plugin_check(host, None if is_host_down else service, state.strip(), output)
     raise InvalidEvent("line", line, LINES)
 
 

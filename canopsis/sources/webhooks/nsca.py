@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from canopsis.core.events.nsca import check_of
+from canopsis.core.events.nsca import SEPARATOR, check_of
 from canopsis.core.notifications.write_back import FROM_SOURCE, OWN_MARKER
 from canopsis.errors import InvalidEvent
 from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of
@@ -13,7 +13,7 @@ from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of
 
 def _lines(body: bytes) -> list[str]:
     # splitlines() would also split a plugin's output at a carriage return or a form feed.
-    lines = body.decode(errors="surrogateescape").split("\n")
+    lines = body.decode(errors="surrogateescape").replace(SEPARATOR, "\n").split("\n")
     return [line.removesuffix("\r") for line in lines if line.strip()]
 
 
