@@ -109,6 +109,9 @@ class MailSettings(Settings, frozen=True):
 
 
 def deliver(message: Message, settings: MailSettings) -> Receipt:
+    if message.reached and message.reached.issuperset(settings.to):
+        # The deferred addresses have been removed from the list since the last attempt.
+        return "already sent to every address"
     with _session(settings) as smtp:
         return _send(smtp, settings, build_email(message, settings), message.reached)
 

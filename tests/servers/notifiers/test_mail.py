@@ -201,6 +201,11 @@ def test_only_temporarily_rejected_recipients_are_retried(start, box):
     assert len(box.mails) == 2
 
 
+def test_a_retry_succeeds_without_mail_after_the_deferred_address_is_removed(start, box):
+    assert "already sent" in send(start(), to=["ops@example.org"], reached=["ops@example.org"])
+    assert box.mails == []
+
+
 def test_the_from_address_may_include_a_display_name(start, box):
     send(start(), sender="Canopsis <canopsis@example.org>")
     assert box.mails[0]["From"] == "Canopsis <canopsis@example.org>"
