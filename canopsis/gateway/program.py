@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import fcntl
 import logging
 import resource
@@ -193,6 +194,12 @@ def _start_engine(folder: Path) -> snmp.Engine:
         engine_id, boots = bytes.fromhex(stored_id), int(stored_boots) + 1
     except (FileNotFoundError, ValueError):
         engine_id, boots = _ENGINE_ID_PREFIX + secrets.token_bytes(12), 1
-    write_atomically(path, f"{engine_id.hex()} {boots}\n".encode())
+    try:
+        write_atomically(path, f"{engine_id.hex()} {boots}\n".encode())
+    except OSError as error:
+        if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+            raise
+        # The gateway must start on a full disk, because sending its spool frees space.
+        _LOG.error("cannot save the SNMP boot count in %s: %s; free some space", path, error.strerror)
     _LOG.info("the SNMP engine id, for senders of v3 informs that ask for it, is 0x%s", engine_id.hex())
     return snmp.Engine(engine_id, boots, time.time())

@@ -1,5 +1,6 @@
 """net-snmp, logger and swaks send to a real gateway, whose spool is then read."""
 
+import errno
 import re
 import signal
 import smtplib
@@ -7,9 +8,11 @@ import socket
 import ssl
 import subprocess
 from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 
+from canopsis.gateway import program
 from canopsis.gateway.counters import read_totals
 from canopsis.sources.gateway.usm import AUTH_PROTOCOLS, PRIVACY_PROTOCOLS
 from tests.support.certificates import make_certificates
@@ -236,3 +239,9 @@ def test_every_datagram_is_stored_or_counted_and_a_full_spool_confirms_nothing(t
         assert "451 4.3.1" in swaks(gateway)
         assert gateway.snmp("snmpinform", (*V2C, "-r", "0", "-t", "0.5"), "1", LINK_DOWN) != 0
         assert spool_size() < 1.1 * (1 << 20)
+
+
+def test_snmp_engine_starts_on_a_full_disk(tmp_path, monkeypatch):
+    program._start_engine(tmp_path)
+    monkeypatch.setattr("os.fsync", Mock(side_effect=OSError(errno.ENOSPC, "No space left on device")))
+    assert program._start_engine(tmp_path).boots == 2
