@@ -18,6 +18,7 @@ from canopsis.api.http.body import JSON, MAX_BODY, Body, body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
+from canopsis.api.keyed_alerts.alerts import store_alerts
 from canopsis.api.keyed_alerts.zabbix_routes import store_polled
 from canopsis.core.mappers.rule import KIND
 from canopsis.core.rules import table
@@ -99,7 +100,8 @@ def receive(call: Call) -> Response:
     messages, polled = _messages(call)
     # Zabbix's changes get the current time, not the gateway's. A recovery that waited in the spool would otherwise be
     # older than the connector's last event, and be ignored.
-    for event in store_polled(call, polled):
+    zabbix_batches = store_polled(call, polled)
+    for event in (event for batch in zabbix_batches for event in batch.events):
         outputs.append(RuleOutput(mapping.EVENT_MAPPER, event))
         origins.append({"kind": "event", "sender": "Zabbix", "host": event["component"], "event": event})
     names = _oid_names(call) if any(message["kind"] == "snmp" for message in messages) else {}
@@ -121,6 +123,8 @@ def receive(call: Call) -> Response:
             unmatched.append(Unmatched(message, pattern_of(message), reason))
     if validated.taken:
         intake.send(validated, call.backend)
+    for batch in zabbix_batches:
+        store_alerts(call, batch.recovered)
     # This follows the events, so that a request that fails and is sent again still shows the restart.
     if uptimes:
         call.ask(trap_uptimes.put_all, uptimes, now)

@@ -22,6 +22,18 @@ class _Change(NamedTuple):
     alerts: dict[str, KeyedAlert]
 
 
+class PendingEvents(NamedTuple):
+    """The events of a request, not yet published.
+
+    Attributes:
+        recovered: The alerts to store after publishing. If that fails, the sender's retry must still find them open.
+    """
+
+    events: list[Raw]
+    validated: ValidatedBatch
+    recovered: dict[str, KeyedAlert]
+
+
 class KeyedAlerts:
     """Converts the alerts that one request opens, updates or closes into Canopsis events.
 
@@ -96,16 +108,31 @@ class KeyedAlerts:
 
     def send(self) -> ValidatedBatch:
         """Store the alerts, and then publish their events. Raises RequestError: 400 if all are rejected, or 503."""
-        events, validated = self.store()
-        return intake.send(validated, self._call.backend) if events else validated
+        pending = self.store()
+        validated = intake.send(pending.validated, self._call.backend) if pending.events else pending.validated
+        store_alerts(self._call, pending.recovered)
+        return validated
 
-    def store(self) -> tuple[list[Raw], ValidatedBatch]:
-        """Store the alerts whose events are valid. Return all events, not yet published, and the validation results."""
+    def store(self) -> PendingEvents:
+        """Store the alerts whose events are valid, except for recoveries, and return the events to publish."""
         call = self._call
         events = [change.event for change in self._changes if change.event is not None]
         validated = intake.validate_events(events, call.backend, sender=intake.sender_of(call))
         results = iter(validated.results)
         accepted = [change for change in self._changes if change.event is None or next(results)["status"] == "accepted"]
-        if changed := {alert_id: alert for change in accepted for alert_id, alert in change.alerts.items()}:
-            call.ask(keyed_alerts.put_all, changed, call.now)
-        return events, validated
+        changed: dict[str, KeyedAlert] = {}
+        recovered: dict[str, KeyedAlert] = {}
+        for change in accepted:
+            for alert_id, alert in change.alerts.items():
+                if change.event is not None and change.event.get("state") == 0:
+                    recovered[alert_id] = alert
+                else:
+                    changed[alert_id] = alert
+                    recovered.pop(alert_id, None)
+        store_alerts(call, changed)
+        return PendingEvents(events, validated, recovered)
+
+
+def store_alerts(call: Call, alerts: dict[str, KeyedAlert]) -> None:
+    if alerts:
+        call.ask(keyed_alerts.put_all, alerts, call.now)

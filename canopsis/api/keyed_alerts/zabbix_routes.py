@@ -13,11 +13,10 @@ from canopsis.api.http.body import ANY, MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
-from canopsis.api.keyed_alerts.alerts import KeyedAlerts
+from canopsis.api.keyed_alerts.alerts import KeyedAlerts, PendingEvents
 from canopsis.core.notifications.write_back import FROM_SOURCE
 from canopsis.errors import InputError, RequestError
 from canopsis.sources.keyed_alerts import zabbix
-from canopsis.sources.webhook import Raw
 
 resource = Resource("zabbix", service="zabbix")
 
@@ -65,12 +64,12 @@ def receive(call: Call) -> Response:
     return bare(ZabbixResult(len(lines) - len(errors), errors[0] if errors else ""))
 
 
-def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw]:
+def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[PendingEvents]:
     """Store the changes to Zabbix problems that a Canopsis gateway has polled, and return the events to publish.
 
     A problem is stored as the same alert whether it was polled or Zabbix pushed it over HTTP.
     """
-    events = []
+    batches = []
     for server in {change.server for change in changes}:
         alerts, own = KeyedAlerts(call, CONNECTOR, server), [change for change in changes if change.server == server]
         alerts.load(alerts.id_of(change.event.problem_id) for change in own)
@@ -84,8 +83,8 @@ def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw
                 alerts.add_past(alerts.id_of(event.problem_id), check, start=event.clock, stop=event.r_clock)
             else:
                 _apply(alerts, event)
-        events += alerts.store()[0]
-    return events
+        batches.append(alerts.store())
+    return batches
 
 
 def _apply(alerts: KeyedAlerts, event: zabbix.ZabbixEvent) -> None:

@@ -330,6 +330,33 @@ def test_zabbix_gets_503_while_the_broker_is_down_and_its_retry_is_applied(site)
         assert (site.zabbix(event).status_code, site.states()) == (200, {"db1/Log error": state})
 
 
+@pytest.mark.parametrize("route", ["connector", "gateway"])
+def test_a_retried_zabbix_batch_keeps_a_problem_that_recovers_within_it(site, route):
+    def send(*events):
+        if route == "connector":
+            return site.zabbix(*events).status_code
+        common = {"kind": "zabbix", "received": site.now, "server": "z1"}
+        messages = [common | {"id": str(event["eventid"]), "event": event} for event in events]
+        return site.web.call("POST", "/sources/gateway/gw", messages).status
+
+    site.is_broker_down = True
+    assert send(problem(1), recovery(1)) == 503
+    site.is_broker_down = False
+    send(problem(1), recovery(1))
+    send(problem(1))
+    assert [event.state for event in site.logged()] == [2, 0]
+
+
+def test_a_pagerduty_alert_keeps_its_alarm_after_a_failed_resolve(site):
+    site.pagerduty("trigger", "a", "Disk is 95 % full")
+    site.is_broker_down = True
+    site.pagerduty("resolve", "a")
+    site.is_broker_down = False
+    site.pagerduty("trigger", "a", "Disk is 97 % full")
+    site.pagerduty("resolve", "a")
+    assert site.states() == {"db1/Disk is 95 % full": 0}
+
+
 def test_a_zabbix_item_value_stream_is_rejected_with_a_hint_to_send_events(site):
     response = site.zabbix({"itemid": 5})
     assert (response.status_code, "data type to Events" in response.json["error"]) == (400, True)
