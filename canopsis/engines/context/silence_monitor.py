@@ -72,15 +72,10 @@ class SilenceMonitor:
         """Whether at least one silence rule or heartbeat exists."""
         return bool(self._rules.rules or self._heartbeats)
 
-    @property
-    def gives_teams_to_services(self) -> bool:
-        """Whether any silence rule (which detects missing events) assigns a team to services whose host has none."""
-        return any(rule.rule.watch == "service" and rule.rule.team for rule in self._rules.rules)
-
-    def select_watchable(self, service_ids: Sequence[str]) -> list[str]:
-        """Return those of the services to which a silence rule or a heartbeat may apply."""
+    def select_watchable(self, entity_ids: Sequence[str]) -> list[str]:
+        """Return those of the services and sources that may be expected to send regular events."""
         has_rule = any(rule.rule.watch == "service" for rule in self._rules.rules)
-        return [name for name in service_ids if has_rule or name in self._heartbeats]
+        return [name for name in entity_ids if has_rule or name in self._heartbeats or name.startswith("connector:")]
 
     def refresh(self, ctx: Context) -> None:
         """Begin a run: reload the silence rules and heartbeats if they have changed. Raises StoreError."""

@@ -69,12 +69,10 @@ class EntityTimers:
         operations, skipped = self._check_entities(documents, progress, now, ctx)
         # A skipped entity stays due, and would otherwise be announced again in every run.
         due = [entity for entity in due if entity["_id"] not in skipped and self._find_names(entity)]
-        changed_hosts = [names_in(entity["_id"])[1] for entity in due if _is_changed_host(entity)]
-        if changed_hosts and self._monitor.gives_teams_to_services:
-            operations.append(entity_timers.wake_watched_services(changed_hosts))
         if created.has_gap:
             operations.append(entity_timers.wake_all_services())
-        elif watchable := self._monitor.select_watchable(created.ids):
+        # An edit of a host can decide whether its services and sources are watched, and for which team.
+        if watchable := self._monitor.select_watchable([*created.ids, *(heir["_id"] for heir in heirs)]):
             operations.append(entity_timers.wake_entities(watchable))
         effects = Effects(publish=to_the_chain([*_events(due, heirs, now)]))
         if progress.heartbeats != self._monitor.heartbeats_version:

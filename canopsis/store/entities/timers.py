@@ -131,12 +131,6 @@ def wake_connector_entities(connector: str) -> Update:
     return Update({"connectors": connector}, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
-def wake_watched_services(hosts: Sequence[str]) -> Update:
-    """Return the write that schedules an immediate check of these hosts' services that must send regular events."""
-    services = {"component": {"$in": list(hosts)}, "type": "resource", "watch": {"$exists": True}}
-    return Update(services, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
-
-
 def deletion(entity_ids: Collection[str]) -> Update:
     """Return the write that marks entities as deleted. A periodic job later resolves their alarms and removes them."""
     return Update({"_id": {"$in": sorted(entity_ids)}}, {"$set": {"deleted": True} | CHANGED, "$inc": {"rev": 1}})

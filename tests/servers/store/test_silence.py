@@ -207,3 +207,20 @@ def test_last_seen_writes_for_a_watched_entity_are_throttled(site):
     poll(site, 1, 7)
     assert site.entity("component:web")["heard"] == site.now
     assert site.db[entities.COLLECTION].count_documents({"heard": {"$exists": True}}) == 2, "and the source"
+
+
+def test_a_heartbeat_is_watched_again_once_its_host_is_enabled(site):
+    site.save("heartbeat", "backup", component="db1", every="5m")
+    site.change("component:db1", enabled=False)
+    site.wait(900)
+    site.change("component:db1", enabled=True)
+    site.wait(900)
+    assert site.alarm("db1/backup")["state"] == 2
+
+
+def test_a_service_is_watched_once_its_host_matches_a_silence_rule(site):
+    site.check(0)
+    site.save("silence-rule", "services", watch="service", pattern={"team": "ops"}, after="5m")
+    site.change("component:web", team="ops")
+    site.wait(331)
+    assert site.alarm("web/disk")["state"] == 2
