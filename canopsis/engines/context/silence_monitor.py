@@ -244,7 +244,7 @@ def _silence(
             # The window may have been ended or extended since the last check.
             known_until = min(excuse.until, now)
             excuse = DeadlineExtension(start, closed_until(known_until) or known_until)
-        elif until := closed_until(due) or closed_until(min(deadline, now)):
+        elif until := closed_until(due):
             excuse = DeadlineExtension(start, until)
     if excuse is not None:
         deadline = max(deadline, watch.deadline_from(excuse.until))

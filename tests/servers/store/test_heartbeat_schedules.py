@@ -83,6 +83,12 @@ def test_a_hosts_silence_timeout_restarts_after_closed_hours(site):
     assert_alarm_opens_between(site, 3.9, 4.1, "shop")
 
 
+def test_closed_hours_do_not_excuse_a_run_that_was_due_before_them(site):
+    site.save("heartbeat", "export", component="shop", cron="0 1 * * *", timezone="Europe/Paris", grace="2h")
+    close(site, 2, 5)
+    assert_alarm_opens_between(site, 2.9, 3.2)
+
+
 def test_a_cron_job_is_late_after_its_scheduled_time_in_its_zone(site):
     site.save("heartbeat", "export", component="shop", cron="0 1,4 * * *", timezone="Europe/Paris", grace="30m")
     wait_until(site, 1.25)
