@@ -162,7 +162,13 @@ def find_alert_window(windows: Windows, alarm: Mapping[str, Any], alert: Alert, 
 def window_subjects(alarm: Mapping[str, Any], alert: Alert) -> list[dict[str, Any]]:
     """Return what a window must match, all of it, to cover one alert."""
     teams = {"team": list(filter(None, (alert.team, alarm.get("team")))) or None}
-    return [subject | teams for subject in subjects_of_alert(alarm, alert)]
+    subjects = [subject | teams for subject in subjects_of_alert(alarm, alert)]
+    if alarm.get("silence"):
+        # Missing events are a problem of the entity. A window on an earlier alert's labels must not mute them.
+        subjects.append(
+            {**alarm, "alerts": [], "alert_labels": None, "priority": None, "tags": alarm.get("entity_tags", [])}
+        )
+    return subjects
 
 
 def shared_window(of_alerts: Sequence[Maintenance | None]) -> Maintenance | None:

@@ -257,3 +257,12 @@ def test_an_alarm_gains_and_loses_the_business_services_of_its_entity():
 def test_alarm_history_flags_maintenance_that_still_counts_as_downtime():
     alarm = Life([window(0, 60, excuses_downtime=False)]).checks(2).alarm
     assert [step.type for step in alarm.steps if UNEXCUSED in step.counts] == ["pbhenter"]
+
+
+@pytest.mark.parametrize(("pattern", "is_muted"), [({"tags": "severity:warning"}, False), (ALL["pattern"], True)])
+def test_missing_events_are_muted_by_a_window_on_the_host_but_not_on_one_alert(pattern, is_muted):
+    life = Life([window(0, 9000, pattern=pattern)])
+    life.apply(check(1, 0, "", alert_fingerprint="disk", tags=["severity:warning"]))
+    assert life.announced == []
+    life.wait(600).do(NoEvents, state=2, since=NOW)
+    assert (life.announced == []) is is_muted
