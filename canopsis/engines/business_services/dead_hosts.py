@@ -38,7 +38,9 @@ class DeadHosts:
         affected: set[str] = set()
         if rules is not self._rules:
             affected.update(*map(evidence.services_behind, evidence.host_checks))
-            changed = {*changed, *evidence.journal.active_ids("alarm")}
+            # A replay also needs the host checks that have recovered.
+            recent = (name for kind, name in evidence.journal.last_changes(0) if kind == "alarm")
+            changed = {*changed, *recent, *evidence.journal.active_ids("alarm")}
             self._rules, self._classified, evidence.host_checks = rules, set(), {}
         new = set(changed) - self._classified if rules.rules else set()
         self._classified |= new

@@ -201,6 +201,10 @@ class MemberTracker:
                 if is_missing:
                     self._with_new_members.update(node.definition.id for node in before)
                 else:
+                    if self._journal.last_change(("missing", entity_id)):
+                        # It was missing before. The start of this second period was recorded only as an edit.
+                        edits = (self._journal.edited.get(node.definition.id, second) for node in before)
+                        self._journal.append(("missing", entity_id), ON, min(edits))
                     self._journal.overwrite(("missing", entity_id), OFF, second, before=ON)
             self._put_entities([candidate])
             self._with_new_members.update(node.definition.id for node in before ^ self._direct_containers(entity_id))

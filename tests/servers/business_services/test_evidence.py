@@ -333,3 +333,25 @@ def test_a_weight_can_be_a_fraction(shop):
     assert shop.health("web")["state"] == 0
     shop.report(2, "web2/http")
     assert (shop.health("web")["state"], shop.health("web")["members"][0]["weight"]) == (2, 0.5)
+
+
+def test_a_late_event_after_a_restart_keeps_the_outage_of_a_host_check(shop):
+    shop.save("grouping-rule", "ping", by="host", pattern={"resource": "ping"})
+    shop.wait(10)
+    died = shop.now
+    shop.report(2, "db1/ping")
+    shop.wait(29)
+    shop.report(0, "db1/ping")
+    shop.run_for(700)
+    shop.restart()
+    send_late_outage(shop, died - 5, died - 2, "web1/http")
+    assert outages(shop) == [(died, died + 30)]
+
+
+def test_a_late_event_does_not_count_a_members_second_disabled_period_as_up(shop):
+    for enabled in (False, True, False, True):
+        shop.change("resource:db1/postgres", enabled=enabled)
+        shop.wait(20)
+    no_data = shop.seconds()["no_data"]
+    send_late_outage(shop, shop.now - 35, shop.now - 30, "web1/http")
+    assert shop.seconds()["no_data"] == no_data >= 40
