@@ -56,6 +56,9 @@ class Evidence:
             if host := host_of(entity_id):
                 self.host_checks.setdefault(host, set()).add(entity_id)
 
+    def source_ids(self) -> set[str]:
+        return set[str]().union(*self.sources.values())
+
     def services_behind(self, entity_id: str) -> Collection[str]:
         """Return the members that run on a host, given that host or one of its host checks."""
         host = host_of(entity_id) if self.host_checks else None

@@ -77,7 +77,7 @@ class MemberAlarms:
                 self._journal.append(key, status, second, before=None if needs_timeline else status)
             affected.update(self._evidence.affected_by(key))
         affected |= self._hosts.find_reachable(self._failed_at, second, ctx)
-        affected |= self._follow_sources(second, ctx)
+        affected |= self._follow_sources(second, ctx, reload=reload)
         self._is_first_run = False
         return affected, changed.done
 
@@ -152,8 +152,11 @@ class MemberAlarms:
                 if status != self._journal.status(key) or interval.start < self._last_change(entity_id):
                     self._journal.overwrite(key, status, int(interval.start))
 
-    def _follow_sources(self, second: int, ctx: Context) -> set[str]:
+    def _follow_sources(self, second: int, ctx: Context, *, reload: bool) -> set[str]:
         journal, silent = self._journal, ctx.ask(members.silent_sources)
+        # A deleted source is no longer watched, but it is no evidence that its members are up.
+        to_check = self._silent | self._evidence.source_ids() if reload else self._silent
+        silent |= dict.fromkeys(ctx.ask(members.deleted_sources, to_check - silent.keys()), second)
         before = ON if self._is_first_run else OFF
         for name in silent.keys() - self._silent:
             journal.append(("quiet", name), ON, min(int(silent[name]), second), before=before)

@@ -135,6 +135,12 @@ def silent_sources(db: Store) -> dict[str, float]:
     }
 
 
+def deleted_sources(db: Store, source_ids: Collection[str]) -> set[str]:
+    """Return those of the sources that a user has deleted. Their entities still list them. Raises StoreError."""
+    stored = entities.by_ids(db, list(source_ids), ["deleted"]) if source_ids else {}
+    return {name for name in source_ids if name not in stored or stored[name].get("deleted")}
+
+
 def host_checks_among(
     db: Store, entity_ids: Collection[str], rules: Rules, attempt: Attempt = skip_nothing
 ) -> list[str]:
@@ -216,7 +222,7 @@ def _read_evidence(db: Store, evidence: Evidence, open_alarms: Mapping[str, Docu
         journal.append(("alarm", entity_id), status, int(now))
         if status.state in HOST_DOWN:
             failed_at[entity_id] = alarm.get("failed_at", 0.0)
-    for source_id in silent_sources(db):
+    for source_id in silent_sources(db).keys() | deleted_sources(db, evidence.source_ids()):
         journal.append(("quiet", source_id), ON, int(now))
         journal.append(("silent", source_id), ON, int(now))
     since = evidence.checks_needed_since(failed_at, now)

@@ -355,3 +355,12 @@ def test_a_late_event_does_not_count_a_members_second_disabled_period_as_up(shop
     no_data = shop.seconds()["no_data"]
     send_late_outage(shop, shop.now - 35, shop.now - 30, "web1/http")
     assert shop.seconds()["no_data"] == no_data >= 40
+
+
+def test_a_deleted_source_is_no_evidence_until_it_sends_again(shop):
+    shop.change("connector:icinga/poller1", deleted=True)
+    shop.run_for(360)
+    assert shop.health()["no_data"]
+    assert shop.get("/business-services/shop/tree")[0]["no_data"]
+    shop.report(2, "db1/postgres")
+    assert shop.health()["state"] == 2
