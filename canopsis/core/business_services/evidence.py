@@ -31,6 +31,7 @@ class Evidence:
         sources: The ids of the sources that report on each member.
         unreadable: The members whose document is damaged.
         host_checks: By host id, the services whose failure means that the host is down, such as a ping.
+        host_sources: The ids of the sources of each host or host check that has failed.
     """
 
     def __init__(self, journal: Journal) -> None:
@@ -38,6 +39,7 @@ class Evidence:
         self.sources: dict[str, tuple[str, ...]] = {}
         self.unreadable: set[str] = set()
         self.host_checks: dict[str, set[str]] = {}
+        self.host_sources: dict[str, tuple[str, ...]] = {}
         self._services: dict[str, set[str]] = {}
 
     def add_member(self, entity_id: str, sources: tuple[str, ...]) -> None:
@@ -57,7 +59,7 @@ class Evidence:
                 self.host_checks.setdefault(host, set()).add(entity_id)
 
     def source_ids(self) -> set[str]:
-        return set[str]().union(*self.sources.values())
+        return set[str]().union(*self.sources.values(), *self.host_sources.values())
 
     def services_behind(self, entity_id: str) -> Collection[str]:
         """Return the members that run on a host, given that host or one of its host checks."""
@@ -85,15 +87,19 @@ class Evidence:
         """Return the entities whose status depends on a timeline of the journal."""
         kind, name = key
         if kind in _OF_SOURCE:
-            return [entity_id for entity_id, sources in self.sources.items() if name in sources]
+            members = {entity_id for entity_id, sources in self.sources.items() if name in sources}
+            hosts = (entity_id for entity_id, sources in self.host_sources.items() if name in sources)
+            return list(members.union(*map(self.services_behind, hosts)))
         return (name, *self.services_behind(name)) if kind in _OF_ENTITY else ()
 
     def change_times(self, entity_id: str, after: int) -> set[int]:
         """Return the times at which the status of a member may have changed."""
         keys: list[Key] = [("missing", entity_id), ("reachable", entity_id)]
+        sources = self.sources.get(entity_id, ())
         for name in (entity_id, *self._checks_of_host(entity_id)):
             keys += [("alarm", name), ("soft", name)]
-        for name in self.sources.get(entity_id, ()):
+            sources += self.host_sources.get(name, ())
+        for name in sources:
             keys += [("quiet", name), ("silent", name)]
         return {start for key in keys for start in self.journal.change_times(key, after)}
 
@@ -129,6 +135,8 @@ class Evidence:
             return status_of_entity(alarm, sources, [x for x in sources if journal.status(("quiet", x), moment) == ON])
         if not sources:
             return alarm
+        # An agent dies with its host, but the poller that reports the host as down is still evidence.
+        sources += self.host_sources.get(reporter, ())
         return status_of_entity(alarm, sources, [x for x in sources if self._is_outdated(reporter, x, moment)])
 
     def worst_alarm(self, entity_id: str, moment: float = inf, *, with_soft: bool = False) -> tuple[str, Status]:

@@ -46,6 +46,8 @@ class DeadHosts:
         self._classified |= new
         host_checks = ctx.ask(members.host_checks_among, new, rules, self._failed.attempt)
         evidence.add_host_checks(host_checks)
+        of_hosts = [name for name in changed if evidence.services_behind(name)]
+        evidence.host_sources |= ctx.ask(members.sources_of, of_hosts, self._failed.attempt)
         return affected.union(*map(evidence.services_behind, host_checks))
 
     def find_reachable(self, failed_at: Mapping[str, float], second: int, ctx: Context) -> set[str]:

@@ -141,6 +141,11 @@ def deleted_sources(db: Store, source_ids: Collection[str]) -> set[str]:
     return {name for name in source_ids if name not in stored or stored[name].get("deleted")}
 
 
+def sources_of(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothing) -> dict[str, tuple[str, ...]]:
+    """Return the ids of the sources that report on each entity. Raises StoreError."""
+    return {entity.entity_id: entity.sources for entity in by_ids(db, entity_ids, attempt)} if entity_ids else {}
+
+
 def host_checks_among(
     db: Store, entity_ids: Collection[str], rules: Rules, attempt: Attempt = skip_nothing
 ) -> list[str]:
@@ -205,6 +210,7 @@ def evaluate(
     for candidate in candidates:
         evidence.add_member(candidate.entity_id, candidate.sources)
     evidence.add_host_checks(host_checks_among(db, open_alarms, grouping or RuleSet()))
+    evidence.host_sources = sources_of(db, [name for name in open_alarms if evidence.services_behind(name)])
     _read_evidence(db, evidence, {name: x for name, x in open_alarms.items() if evidence.matters(name)}, now)
     for candidate in candidates:
         graph.put_entity(candidate.entity_id, candidate.subject, evidence.status(candidate.entity_id))

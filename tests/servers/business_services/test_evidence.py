@@ -364,3 +364,13 @@ def test_a_deleted_source_is_no_evidence_until_it_sends_again(shop):
     assert shop.get("/business-services/shop/tree")[0]["no_data"]
     shop.report(2, "db1/postgres")
     assert shop.health()["state"] == 2
+
+
+def test_a_member_whose_agent_died_with_its_host_is_down_while_a_poller_says_so(shop):
+    shop.save("silence-rule", "agent", pattern={"connector": "icinga"}, watch="source", after="1m")
+    shop.report(2, "db1", connector="nagios")
+    shop.run_for(400)
+    assert shop.health()["state"] == shop.get("/business-services/shop/tree")[0]["state"] == 2
+    shop.save("silence-rule", "poller", pattern={"connector": "nagios"}, watch="source", after="1m")
+    shop.run_for(400)
+    assert shop.health()["no_data"]
