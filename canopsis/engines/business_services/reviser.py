@@ -38,7 +38,7 @@ A shorter limit does not help: a postponed replay covers more changes, and has t
 MAX_PROPOSALS = 1000
 
 MIN_UNCERTAIN_OUTAGE = 5
-"""A replay of the time before an edit is inexact, so it proposes only outages of at least this many seconds."""
+"""A replay from before an edit is inexact, so it proposes only outages and gaps of at least this many seconds."""
 
 
 class Reviser:
@@ -127,6 +127,6 @@ def _proposal_writes(
         correction
         for correction in propose_corrections(recorded, replayed, span)
         if correction.start >= exact_since
-        or (correction.counts_as == "down" and correction.stop - correction.start >= MIN_UNCERTAIN_OUTAGE)
+        or (correction.counts_as in ("down", "no_data") and correction.stop - correction.start >= MIN_UNCERTAIN_OUTAGE)
     )
     return ctx.ask(proposals.replacement, name, span, list(islice(corrections, MAX_PROPOSALS)), now=ctx.now)

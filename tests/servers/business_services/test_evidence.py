@@ -374,3 +374,12 @@ def test_a_member_whose_agent_died_with_its_host_is_down_while_a_poller_says_so(
     shop.save("silence-rule", "poller", pattern={"connector": "nagios"}, watch="source", after="1m")
     shop.run_for(400)
     assert shop.health()["no_data"]
+
+
+def test_a_dead_pollers_time_before_an_edit_is_proposed_as_no_data(shop):
+    shop.save("silence-rule", "poller", pattern={"connector": "icinga"}, watch="source", after="5m")
+    shop.run_for(100)
+    shop.save("business-service", "shop", **SHOP | {"name": "Store"})
+    shop.run_for(400)
+    [proposal] = shop.get("/business-services/shop/sla")[0]["proposals"]
+    assert (proposal["counts_as"], proposal["stop"] - proposal["start"] >= 100) == ("no_data", True)
