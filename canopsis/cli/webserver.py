@@ -9,6 +9,7 @@ import logging
 import sys
 from collections.abc import Callable
 from dataclasses import replace
+from threading import Thread
 
 from flask import Flask
 
@@ -45,7 +46,13 @@ def preload(entry_point: str) -> None:
 
 def start_threads(entry_point: str, app: Flask) -> None:
     """Start the background threads of a gunicorn worker."""
-    if entry_point == "application()" and "slack" in app.extensions[EXTENSION].settings.services:
+    if entry_point != "application()":
+        return
+    from canopsis.api.events.outage_caches import keep_caches_loaded  # noqa: PLC0415 - not for the stream's server
+
+    site = app.extensions[EXTENSION]
+    Thread(target=keep_caches_loaded, args=(site,), name="outage caches", daemon=True).start()
+    if "slack" in site.settings.services:
         SlackListener(app).start()
 
 

@@ -12,7 +12,7 @@ from canopsis.core import budget
 from canopsis.core.rules import table
 from canopsis.core.rules.rule import ConfigKind, Rule, parse
 from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
-from canopsis.errors import InvalidRule
+from canopsis.errors import InvalidRule, StoreError
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 
@@ -65,6 +65,15 @@ class LiveRules(Generic[R, A]):
                 self._lock.release()
         return self._rules
 
+    def current_or_cached(self, asking: StoreAccess) -> RuleSet[R, A]:
+        """Return the rules, even during a database outage. Raises StoreError if they were never loaded."""
+        try:
+            return self.current(asking)
+        except StoreError:
+            if self._looked is None:
+                raise
+            return self._rules
+
     def _is_due(self, now: float) -> bool:
         return self._looked is None or not 0 <= now - self._looked < POLL_SECONDS
 
@@ -93,8 +102,10 @@ class LiveKinds:
 
     def current(self, kind: RuleKind[R, A], asking: StoreAccess, *, fresh: bool = False) -> RuleSet[R, A]:
         """Return the cached rules of ``kind``. With ``fresh``, check for changes first. Raises StoreError."""
-        live: LiveRules[R, A] = self._kinds.setdefault(kind.name, LiveRules(kind))
-        return live.current(asking, fresh=fresh)
+        return self.get_cache(kind).current(asking, fresh=fresh)
+
+    def get_cache(self, kind: RuleKind[R, A]) -> LiveRules[R, A]:
+        return self._kinds.setdefault(kind.name, LiveRules(kind))
 
 
 class LiveDeclared:

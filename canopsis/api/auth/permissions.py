@@ -41,6 +41,9 @@ class Roles:
         self._reloads_by_missing_role = LookupCache(lambda _name: self._custom_roles.get(KIND.name, 0.0))
         self._members = LookupCache(lambda text: _members(database, text))
 
+    def reload(self) -> None:
+        self._custom_roles.get(KIND.name, 0.0)
+
     def scope(self, identity: Identity, right: str) -> Scope | None:
         """Return the entities on which the caller has ``right``, or None for all entities.
 
@@ -83,7 +86,7 @@ class Roles:
     def require_rights_of_user(self, identity: Identity | None, other: Identity) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``other``. Raises StoreError."""
         # Reload the cached roles, so that rights granted a moment ago are included.
-        self._custom_roles.get(KIND.name, 0.0)
+        self.reload()
         self._require_rights(
             identity, {right: self._unresolved_scope(other, right) for right in self.lowest}, f"{other.name} has"
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Generic, TypeVar
 
 from cachetools import LRUCache
@@ -54,6 +54,15 @@ class LookupCache(Generic[T]):
         except TimeoutError:
             return cached
 
+    def load_all(self, read_all: Callable[[], Mapping[str, T]]) -> None:
+        """Cache every value that ``read_all`` returns, and mark other cached keys as missing. Raises StoreError."""
+        now = self._clock()
+        values = read_all()
+        with self._lock:
+            removed = [key for key, (_, value) in self._known.items() if value is not None and key not in values]
+        for key in (*removed, *values):
+            self._put(key, now, values.get(key))
+
     def has_value(self, key: str) -> bool:
         """Return whether a value other than None is cached for ``key`` and is younger than ``STALE_TTL`` seconds.
 
@@ -79,8 +88,11 @@ class LookupCache(Generic[T]):
             if fallback is None:
                 raise
             return fallback
+        self._put(key, now, loaded)
+        return loaded
+
+    def _put(self, key: str, now: float, loaded: T | None) -> None:
         with self._lock:
             # A slow lookup can finish after a newer one, and must not overwrite it.
             if now >= self._known.get(key, (now,))[0]:
                 self._known[key] = (now, loaded)
-        return loaded

@@ -82,7 +82,7 @@ def _receive_payload(call: Call, mapping: int) -> Response:
         raise RequestError(404, detail, {"field": "kind", "value": call.path["kind"]})
     name = call.path["name"]
     labels, component = _split_names(call.query.labels), _split_names(call.query.component)
-    rules = call.rules(source.rules) if source.rules is not None else RuleSet()
+    rules = call.site.rules.get_cache(source.rules).current_or_cached(call) if source.rules is not None else RuleSet()
     payload = source.decode(call.content.data)
     if source is alertmanager.SOURCE:
         _correct_slow_clock(call, payload)

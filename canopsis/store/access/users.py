@@ -129,6 +129,13 @@ def by_key(db: Store, sha256: str) -> User | None:
     return _one(db, {"authkeys.sha256": sha256})
 
 
+def all_by_key(db: Store) -> dict[str, User]:
+    """Return the owner of each API key, by the key's hash. Raises StoreError."""
+    with store_errors("reading users"):
+        owners = [read(document) for document in db[COLLECTION].find({"authkeys.sha256": {"$exists": True}})]
+    return {key.sha256: user for user in owners for key in user.authkeys}
+
+
 def listing(db: Store) -> list[User]:
     with store_errors("reading users"):
         return [read(document) for document in db[COLLECTION].find().sort("_id", ASCENDING)]

@@ -1,9 +1,12 @@
 """The payloads of common tools go through the API into the real engines."""
 
 import re
+from unittest.mock import Mock
 
 import pytest
 
+from canopsis.api.events.outage_caches import load_caches
+from canopsis.api.http.call import EXTENSION
 from canopsis.errors import StoreError
 from canopsis.store import keyed_alerts
 from tests.servers.store import test_inbound_formats
@@ -115,3 +118,13 @@ def test_librenms_acknowledgement_lasts_until_the_alert_gets_worse(site):
     assert site.alarm("sw1/Port down")["ack"]
     post(site, "librenms", tools.librenms(3, 1))
     assert not site.alarm("sw1/Port down").get("ack")
+
+
+def test_a_tools_first_alert_is_accepted_and_mapped_during_a_database_outage(site, monkeypatch):
+    apply_mappers(site)
+    web_state = site.web.client.application.extensions[EXTENSION]
+    load_caches(web_state)
+    site.web.now += 30
+    monkeypatch.setattr(web_state.backend.database, "ask", Mock(side_effect=StoreError("down")))
+    post(site, "generic", tools.kuma())
+    assert list(site.states().values()) == [2]

@@ -70,6 +70,11 @@ class AuthKeys:
         self._users = LookupCache(lambda key: database.ask(users.by_key, key))
         self._now = now
         self._uses = uses
+        self._database = database
+
+    def load_all(self) -> None:
+        """Cache every API key, so that it can be verified during a database outage. Raises StoreError."""
+        self._users.load_all(lambda: self._database.ask(users.all_by_key))
 
     def identify(self, request: Request) -> Identity | None:
         given = given_key(request)

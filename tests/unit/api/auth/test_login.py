@@ -484,6 +484,15 @@ class TestLookups:
         lookups.get("ann")
         assert asked == ["ann", "ann"]
 
+    def test_user_removed_before_the_last_reload_stays_removed_during_an_outage(self):
+        lookups, clock, _, away = self.make()
+        lookups.get("ann")
+        lookups.load_all(lambda: {"bob": User(name="bob")})
+        away[0], clock[0] = True, 60
+        assert lookups.get("bob").name == "bob"
+        with pytest.raises(StoreError):
+            lookups.get("ann")
+
     def test_lookup_of_an_unknown_user_is_cached(self):
         lookups, _, asked, _ = self.make()
         assert lookups.get("nobody") is None
