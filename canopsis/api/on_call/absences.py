@@ -30,10 +30,10 @@ from canopsis.api.on_call.team_scope import (
 )
 from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.on_call import contact
-from canopsis.core.on_call.absences import Absence, CoveredShift, override_key
+from canopsis.core.on_call.absences import Absence, CoveredShift, RotaWithAbsences, override_key
 from canopsis.core.on_call.covers import Cover, list_covers
 from canopsis.core.on_call.overrides import RETENTION, id_of
-from canopsis.core.on_call.rota import Override
+from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.rules.rule import Time, document_of, parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
@@ -192,6 +192,18 @@ def overrule(call: Call, rota_id: str, override: Override) -> tuple[str, ...]:
     for absence in overlapping:
         _update(call, absence.id, lambda old: structs.replace(old, overruled_by=tuple({*old.overruled_by, key})))
     return tuple(f"{_describe(call, absence)}, but is on call during this override." for absence in overlapping)
+
+
+def record_later_override(call: Call, rota: Rota, override: Override) -> None:
+    """Record that a new override's place does not count those who are known to be away."""
+    if override.place == 1 or not isinstance(rota, RotaWithAbsences):
+        return
+    key = override_key(rota.id, override)
+    for absence in rota.absences:
+        if absence.contact != override.contact and absence.start < override.stop and override.start < absence.stop:
+            _update(
+                call, absence.id, lambda old: structs.replace(old, later_overrides=tuple({*old.later_overrides, key}))
+            )
 
 
 def list_overrides(call: Call, rota_id: str) -> list[tuple[str, Override]]:

@@ -219,7 +219,8 @@ def add_override(call: Call) -> Response:
     """Add an on-call override. Where overrides overlap, the newest takes precedence."""
     demand_own_rota(call, call.path[ROTAS.thing.segment])
     sent: NewOverride = call.body
-    rota_id = ROTAS.thing.find(call)["id"]
+    stored = ROTAS.thing.find(call)
+    rota_id = stored["id"]
     start, stop = (
         moment.replace(microsecond=0) for moment in (sent.start or datetime.fromtimestamp(call.now, UTC), sent.stop)
     )
@@ -230,6 +231,7 @@ def add_override(call: Call) -> Response:
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future", problem="{value} is in the past")
     warnings = absences.overrule(call, rota_id, new)
+    absences.record_later_override(call, rota_with_absences(call, stored), new)
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
     return one(_show_override(new, warnings=warnings), status=201)
 

@@ -34,6 +34,7 @@ class Absence(ConfigObject, kw_only=True):
         added: When it was added. Where two absences of a contact name a replacement, the newer one decides.
         shifts: Who took each shift when it was added, in order for each rota.
         overruled_by: The ``override_key`` of each override that a user has since given to the absent contact.
+        later_overrides: The same for other contacts' overrides. Their places do not count the absent contact.
         is_replacement_last_resort: The replacement was chosen although they are away too and nobody else is left.
     """
 
@@ -46,6 +47,7 @@ class Absence(ConfigObject, kw_only=True):
     added: float = 0.0
     shifts: tuple[CoveredShift, ...] = ()
     overruled_by: tuple[str, ...] = ()
+    later_overrides: tuple[str, ...] = ()
     is_replacement_last_resort: bool = False
 
     def applies_to(self, rota_id: str) -> bool:
@@ -88,6 +90,10 @@ class RotaWithAbsences(Rota, kw_only=True):
         """Return whether the contact of an override is away, and was given the override all the same."""
         own = [absence for absence in self.absences if absence.contact == override.contact and absence.includes(now)]
         return bool(own) and all(override_key(self.id, override) in absence.overruled_by for absence in own)
+
+    def absences_before(self, override: Override) -> list[Absence]:
+        """Return the absences of other contacts that were known when an override for a later place was added."""
+        return [absence for absence in self.absences if override_key(self.id, override) in absence.later_overrides]
 
     def without_absent(self, order: Sequence[str], now: float) -> list[str]:
         """Return an on-call order in which each absent contact is replaced by their stand-in, or else left out."""

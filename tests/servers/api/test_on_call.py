@@ -279,6 +279,16 @@ def test_an_absence_that_nobody_can_cover_changes_no_rota(site):
     assert site.data("GET", "/absences") == []
 
 
+@pytest.mark.parametrize(("is_absence_older", "paged"), [(True, ["bob", "dave"]), (False, ["dave", "some-operator"])])
+def test_an_override_replaces_the_person_who_was_second_when_it_was_added(site, is_absence_older, paged):
+    apply(site, [PEOPLE[0] | {"id": "dave"}, SITE[-1] | {"members": ["alice", "bob", "some-operator"]}])
+    requests = [("/absences", {"contact": "alice"}), (OVERRIDES, {"contact": "dave", "place": 2})]
+    for path, body in requests if is_absence_older else reversed(requests):
+        site.data("POST", path, body | TONIGHT)
+    [duty] = site.data("GET", "/on-call?at=2026-03-25T20:00:00Z")
+    assert [duty["first"]["id"], duty["second"]["id"]] == paged
+
+
 def test_somebody_who_is_away_is_not_chosen_to_stand_in(site):
     apply(site, [SITE[-1] | {"members": ["alice", "bob", "some-operator"]}])
     for person in ("some-operator", "bob"):
