@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from canopsis.core.alarms.labels import fingerprint_of
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.errors import InputError
@@ -71,11 +72,14 @@ def _is_resolved(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:
 def _identity_fields(alert: Mapping[str, Any], context: Mapping[str, Any], now: float) -> Raw:
     """Return the event fields for an Azure alert's fingerprint, start and expiry.
 
-    Health alerts get none. Azure sends each of their updates as a new alert, and distinct fingerprints would keep
-    the newest from replacing the earlier ones.
+    Azure sends each update of a health alert with a new alert id, so that id cannot be its fingerprint.
     """
     about = _object(context.get("properties"))
-    if about.get("currentHealthStatus") or about.get("incidentType"):
+    if about.get("currentHealthStatus"):
+        # Resources of the same name in two resource groups share an entity.
+        targets = sorted(str(target).lower() for target in _list(alert.get("alertTargetIDs")))
+        return {"alert_fingerprint": fingerprint_of({"targets": ",".join(targets)})}
+    if about.get("incidentType"):
         return {}
     reports_resolution = alert.get("signalType") not in ("Activity Log", None)
     return {

@@ -70,6 +70,18 @@ def test_recovery_of_another_problem_ends_nothing(site, kind, failure, recovery)
     assert list(site.states().values()) == [2]
 
 
+def test_an_azure_resource_is_not_recovered_by_its_namesake_in_another_group(site):
+    def report(group, health):
+        essentials = {"alertId": group + health, "alertRule": "Health", "severity": "Sev0"}
+        essentials["alertTargetIDs"] = [f"/subscriptions/1/resourcegroups/{group}/virtualmachines/web1"]
+        context = {"properties": {"currentHealthStatus": health}}
+        post(site, "azure", {"data": {"essentials": essentials, "alertContext": context}})
+        return list(site.states().values())
+
+    assert report("production", "Unavailable") == report("staging", "Available") == [2]
+    assert report("production", "Available") == [0]
+
+
 def test_recovery_from_another_installation_ends_nothing(site):
     post(site, "uptime-kuma", tools.kuma(), name="paris")
     post(site, "uptime-kuma", tools.kuma(1), name="lyon")
