@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.event_filter.actions import Action
 from canopsis.core.event_filter.draft import EventDraft, Target
 from canopsis.core.event_types import SENT_BY_SOURCES
@@ -113,6 +114,8 @@ def _compile_change_entity(rule: FilterRule) -> CompiledFilter:
     writes = [(Target(name, name, identity=True), Template(text, name)) for name, text in changes]
 
     def changed(event: Event, now: float) -> Event:
+        if _has_names_of_alarm(event):
+            return event
         draft = EventDraft(event)
         values = draft.values()
         for target, template in writes:
@@ -120,6 +123,11 @@ def _compile_change_entity(rule: FilterRule) -> CompiledFilter:
         return draft.finish(now, rule.id)
 
     return changed
+
+
+def _has_names_of_alarm(event: Event) -> bool:
+    """Return whether Canopsis built this action from a stored alarm. Under other names, it would miss that alarm."""
+    return bool(getattr(event, "alarm_id", "")) and SYSTEM in (event.connector, event.author)
 
 
 KIND: RuleKind[FilterRule, CompiledFilter] = RuleKind(

@@ -296,6 +296,15 @@ class TestChangeEntity:
         assert verdict.event.component == "web"
 
 
+@pytest.mark.parametrize("kind", ["ack", "ackremove", "page", "escalate"])
+def test_an_action_is_renamed_only_if_it_comes_from_a_source(kind):
+    rename = rule(kind="change_entity", component="{{ component }}.paris")
+    action = {"event_type": kind, "author": "ann", "alarm_id": "a1", "recipients": "team:dba"}
+    from_console = event("web.paris", connector="canopsis", connector_name="api", **action)
+    assert apply_rules(from_console, rename).event.component == "web.paris"
+    assert apply_rules(event("web", **action), rename).event.component == "web.paris"
+
+
 def test_internal_resolve_events_bypass_the_filters():
     resolve = normalise({"event_type": "resolve", "connector": "c", "connector_name": "n", "component": "web"}, NOW)
     assert apply_filters(filters(rule(kind="drop")), resolve, NOW) is None
