@@ -33,7 +33,9 @@ _ENCODER = msgspec.json.Encoder()
 
 def content_of(event: Event) -> Content:
     state, state_type = getattr(event, "state", None), getattr(event, "state_type", None)
-    alert = event.connector, getattr(event, "alert_fingerprint", ""), getattr(event, "alert_priority", "")
+    alert: Content = event.connector, getattr(event, "alert_fingerprint", ""), getattr(event, "alert_priority", "")
+    if hasattr(event, "downtime_id"):
+        alert += tuple(getattr(event, name) for name in ("connector_name", "downtime_id", "start", "end"))
     return (event_type(event), event.entity_id, state, state_type, event.output, event.long_output, event.author, alert)
 
 

@@ -50,6 +50,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     legacy_log.newest_events: "former_events",
     entities.by_ids: "known_entities",
     rules.read_if_changed: "changed_rules",
+    rules.get_all: "rules_by_id",
     notifications.notified_pairs: "told_alarms",
     change_feed.unread_alarms: "unread_news",
     change_feed.is_subscribed: "is_subscribed",
@@ -199,6 +200,10 @@ class FakeContext:
             return None
         stored = {kind: self.rules_of.get(kind, []) for kind in kinds}
         return rules.Rules(dict.fromkeys(kinds, self.version), stored)
+
+    def rules_by_id(self, kind: str, rule_ids: Collection[str]) -> dict[str, Document]:
+        self._read("rules_by_id", kind, *rule_ids)
+        return {rule["id"]: rule for rule in self.rules_of.get(kind, []) if rule["id"] in rule_ids}
 
     def told_alarms(self, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
         self._read("told_alarms", *sorted(alarm_ids))

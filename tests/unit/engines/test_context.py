@@ -9,6 +9,9 @@ import pytest
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.facts import KnownEntity
+from canopsis.core.maintenance.downtimes import apply_downtime
+from canopsis.core.maintenance.maintenance_window import KIND
+from canopsis.core.rules.rule import document_of
 from canopsis.engines.context.engine import ContextEngine
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
@@ -166,3 +169,31 @@ def test_infos_set_by_rules_are_stored_once_and_forwarded():
     assert "$addToSet" in upserts(first)[one.entity_id]
     assert first.envelope.entities == {one.entity_id: KnownEntity({"site": "Lyon", "app.name": "shop"})}
     assert engine.process(batch, ctx).write == {}
+
+
+def downtime(event_id: str, end: float, age: float) -> Any:
+    return event(event_type="downtime", downtime_id=7, event_id=event_id, end=end, timestamp=NOW - age)
+
+
+START, CANCEL = downtime("start", NOW + 3600, 60), downtime("cancel", 0, 40)
+RESTART = downtime("start", NOW + 7200, 20)
+
+
+@pytest.mark.parametrize(
+    ("logged", "sent", "new_ends"),
+    [
+        ([START, CANCEL], [START], []),
+        ([START, CANCEL], [downtime("start", NOW + 3600, 0)], []),
+        ([START], [CANCEL, START], [NOW]),
+        ([START, CANCEL], [RESTART], [NOW + 7200]),
+        ([START, CANCEL, RESTART], [CANCEL, RESTART], []),
+        ([START, CANCEL, RESTART], [downtime("cancel", 0, 0)], [NOW]),
+    ],
+)
+def test_a_retried_downtime_is_ignored_but_a_reused_id_is_not(logged, sent, new_ends):
+    window = None
+    for earlier in logged:
+        window = apply_downtime(earlier, window, earlier.timestamp)
+    ctx = FakeContext(log=logged, rules_of={KIND.name: [document_of(window)]})
+    effects = ContextEngine(PARTITIONS).process(Batch(sent), ctx)
+    assert [write.change["$set"]["ends"] for write in effects.write["rules"]] == new_ends
