@@ -7,6 +7,7 @@ from typing import Any, TypeAlias
 
 import re2
 
+from canopsis.core.text import replace_surrogates
 from canopsis.errors import InvalidPattern
 
 MAX_REGEX = 1000
@@ -41,11 +42,12 @@ class Regex:
 
     def found_in(self, value: str) -> bool:
         """Return whether the expression matches anywhere in ``value``."""
-        return self._search(value) is not None
+        # Webhook payloads are matched before validation, and RE2 cannot encode their invalid bytes.
+        return self._search(replace_surrogates(value)) is not None
 
     def groups(self, value: str) -> dict[str, str] | None:
         """Return the named groups of the first match, omitting unmatched groups. Return None if there is no match."""
-        match = self._search(value)
+        match = self._search(replace_surrogates(value))
         return None if match is None else {name: text for name, text in match.groupdict().items() if text is not None}
 
 
@@ -86,7 +88,7 @@ class RegexSet:
         """Return the list indexes of the expressions that match anywhere in ``text``, in any order."""
         positions = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
         for first, compiled in self._sets:
-            if matches := compiled.Match(text):
+            if matches := compiled.Match(replace_surrogates(text)):
                 positions += [first + match for match in matches]
         return positions
 

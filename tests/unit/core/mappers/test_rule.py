@@ -337,3 +337,9 @@ def test_templates_read_the_named_groups_of_the_pattern(pattern, expected):
 def test_regex_groups_do_not_shadow_a_payload_field_named_match():
     document = mapper({"resource": "{{ match }}"}, pattern={"host": {"$regex": "(?P<x>w)"}})
     assert map_with(document, {"host": "web1", "match": "own"}) == [{"resource": "own"}]
+
+
+@pytest.mark.parametrize("invalid", ["\udce9", "\ud83d"], ids=["Latin-1 byte", "half an emoji"])
+def test_a_regex_matches_a_text_with_invalid_unicode(invalid):
+    document = mapper({"output": "{{ match.why }}"}, pattern={"text": {"$regex": "FAILED: (?P<why>.*)"}})
+    assert map_with(document, {"text": f"FAILED: disk {invalid}"}) == [{"output": "disk \ufffd"}]
