@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Literal
@@ -26,6 +27,7 @@ _COMPUTED_FIELDS = COMPUTED | {"late", "outcome", "dated_on_receipt"}
 
 _FIELD_HINT = "a field of an event, such as component, state, output or extra.name"
 _NUMBER = re.compile(r"\s*[-+]?[0-9]{1,18}(\.[0-9]{1,18})?\s*")
+_FLOAT = re.compile(r"[-+]?([0-9]++\.?[0-9]*+|\.[0-9]++)([eE][-+]?[0-9]++)?")
 _MIN_MILLISECOND_TIMESTAMP = 1e11
 """Larger timestamps are read as milliseconds. This is the year 5138 in seconds, and 1973 in milliseconds."""
 
@@ -237,6 +239,8 @@ def _to_timestamp(value: object) -> object:
 def _to_number(value: object) -> object:
     if isinstance(value, str) and _NUMBER.fullmatch(value):
         return float(value) if "." in value else int(value)
+    if isinstance(value, str) and _FLOAT.fullmatch(text := value.strip()) and math.isfinite(float(text)):
+        return float(text)
     if isinstance(value, (int, float)) and not isinstance(value, bool):
         return value
     raise RuleFailure(f"{shorten(value)} is not a number; check 'from' and 'as' in the mapper")
