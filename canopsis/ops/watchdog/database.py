@@ -13,7 +13,7 @@ from canopsis.ops.config_files import settings
 from canopsis.ops.config_files.files import account
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.watchdog.fallback import INACTIVE, KINDS, Documents
-from canopsis.store import inactive_contacts, rules
+from canopsis.store import inactive_contacts, rules, schema
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store
 
@@ -49,9 +49,12 @@ class OptionalDatabase:
         # A restored backup can have other settings under the same version numbers.
         if time.monotonic() - self._read_at > REREAD_INTERVAL:
             self._versions = {}
+        if not self._is_complete():
+            return None
         changed = self._ask(lambda db: rules.read_if_changed(db, [kind.name for kind in KINDS], self._versions))
         inactive = None if changed is None else self._ask(inactive_contacts.find_ids)
-        if changed is None or inactive is None:
+        # A restore may have begun during the read.
+        if changed is None or inactive is None or not self._is_complete():
             return None
         self._versions, self._read_at = dict(changed.versions), time.monotonic()
         return {**changed.of_kind, INACTIVE: [{"id": contact_id} for contact_id in inactive]}
@@ -67,6 +70,16 @@ class OptionalDatabase:
         if self._database is not None:
             self._database.close()
         self._database = None
+
+    def _is_complete(self) -> bool:
+        """Return whether the database has a schema version, which it lacks during a restore or after losing its data.
+
+        Such a database may have no fallback, and must not replace the cached one that gets the report of this outage.
+        """
+        if self._ask(schema.version):
+            return True
+        self._versions = {}
+        return False
 
     def _ask(self, function: Callable[[Store], T]) -> T | None:
         if self._database is None:

@@ -26,6 +26,7 @@ from canopsis.ops.watchdog import files, site_check
 from canopsis.ops.watchdog.program import Watchdog
 from canopsis.store import rules
 from canopsis.store.access import users
+from canopsis.store.backup import load
 from canopsis.store.coordination import leases
 from tests.support.inbox import Inbox
 from tests.support.receiver import Receiver
@@ -107,6 +108,19 @@ def test_an_outage_is_reported_once_using_cached_recipients_even_across_restarts
     site.run(600)
     assert site.subjects() == [IS_DOWN, WORKS_AGAIN]
     assert "Lasted: 12m" in site.text(1)
+
+
+def test_an_interrupted_restore_is_reported_to_the_cached_recipients(site, tmp_path):
+    def interrupted_parts():
+        yield from ()
+        raise StoreError("no primary")
+
+    site.start(tmp_path)
+    site.run(10)
+    with pytest.raises(StoreError):
+        load.load(site.db, "backup", interrupted_parts())
+    site.run(130, DOWN)
+    assert site.subjects() == [IS_DOWN]
 
 
 def test_outage_time_does_not_accumulate_across_a_deliberate_stop(site, tmp_path):
