@@ -78,7 +78,8 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
     if until < origin.moment:
         allowed = f"a time after this backup, {origin.moment.isoformat()}; or use an older backup"
         raise InputError("--until", until.isoformat(), allowed)
-    to = Destination(prefix.path / "var" / "backups" / "changes", 1, passphrase)
+    # Keep the files of other times: after a restore, they may be the only copy of those changes.
+    to = Destination(prefix.path / "var" / "backups" / "changes", keep=0, passphrase=passphrase)
     later = msgspec.structs.replace(origin, moment=until)
     if (saved := to.folder / folder.archive_name(later, passphrase)).exists():
         with suppress(SiteError), opened(saved, passphrase) as archive:

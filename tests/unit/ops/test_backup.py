@@ -11,7 +11,7 @@ import pytest
 
 from canopsis.cli.main import main
 from canopsis.errors import ConfigError, InputError, SiteError
-from canopsis.ops.backup import archive, broker, cipher, folder, site_files, take
+from canopsis.ops.backup import archive, broker, cipher, folder, restore, site_files, take
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import BackupRecord
@@ -144,6 +144,15 @@ def test_a_wrong_address_or_file_of_keys_is_refused_without_showing_a_key(tmp_pa
     with pytest.raises((InputError, ConfigError)) as refused:
         address.open_remote_storage(given, tmp_path / "keys")
     assert said in str(refused.value) and "hunter2" not in str(refused.value)
+
+
+def test_saving_the_changes_up_to_another_time_keeps_those_already_saved(tmp_path, monkeypatch):
+    monkeypatch.setattr(restore.oplog, "read", lambda _db, _position, _until, put: put(PART))
+    saved = [
+        restore.save_changes(Prefix(tmp_path), None, ORIGIN, until=THEN.replace(hour=hour), passphrase=b"")
+        for hour in (9, 8)
+    ]
+    assert [path.exists() for path in saved] == [True, True]
 
 
 def test_only_one_backup_runs_at_a_time(tmp_path):
