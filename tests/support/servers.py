@@ -312,6 +312,7 @@ class RabbitMQ(Server):
             "RABBITMQ_CONFIG_FILE": str(conf),
             # As on a single-host site.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+SP 50:50 +sbwt none +sbwtdcpu none +sbwtdio none",
+            "RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none",
         }
 
     def settings(self) -> AmqpSettings:
