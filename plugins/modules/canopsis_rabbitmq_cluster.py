@@ -160,6 +160,7 @@ class Cluster:
     def __init__(self, params: dict[str, Any]) -> None:
         self.params = params
         self.tools = Path(params["tools"])
+        self._status_errors: dict[str, str] = {}
 
     def run(self, tool: str, node: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Run a RabbitMQ command-line tool against ``node``, without checking its exit code."""
@@ -194,7 +195,9 @@ class Cluster:
         """Return a node's ``cluster_status`` output, or None if it is not running."""
         done = self.run("rabbitmqctl", name, "cluster_status", "--formatter", "json")
         if done.returncode or "{" not in done.stdout:
+            self._status_errors[name] = (done.stderr or done.stdout).strip().partition("\n")[0][:200]
             return None
+        self._status_errors.pop(name, None)
         status: dict[str, Any] = json.loads(done.stdout[done.stdout.index("{") :])
         return status if name in status["running_nodes"] else None
 
@@ -242,10 +245,12 @@ class Cluster:
         await_true(all_run, self.params["timeout"], PAUSE)
         late = sorted(name for name in awaited if not observed[name].running)
         if late:
+            reason = self._status_errors.get(late[0]) or "the node is not running"
             raise RefusedError(
                 f"{', '.join(late)} did not come up in {self.params['timeout']:g} s: see var/log/rabbitmq/ there. "
                 "If all brokers were down and each waits for another, run playbooks/recover.yml. "
-                "If half of them or more are gone for good, give it their names in rabbitmq_lost"
+                "If half of them or more are gone for good, give it their names in rabbitmq_lost. "
+                f"rabbitmqctl reports for {late[0]}: {reason}"
             )
         return [observed[name] for name in self.params["nodes"]]
 

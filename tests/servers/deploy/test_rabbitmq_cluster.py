@@ -476,7 +476,9 @@ def test_the_last_broker_to_stop_can_be_forced_to_boot_alone(brokers):
     # on 3.10.
     for broker in (second, first):
         broker.start()
-    with pytest.raises(MODULE.RefusedError, match=r"rabbit3@localhost did not come up.*playbooks/recover\.yml"):
+    with pytest.raises(
+        MODULE.RefusedError, match=r"rabbit3@localhost did not come up.*playbooks/recover\.yml.*: Error"
+    ):
         brokers.have(first, timeout=1)
     assert brokers.have(first, awaited=[])["notes"] == [f"{third.node} is a member but is not running"]
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
