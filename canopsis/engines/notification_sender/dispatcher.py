@@ -251,7 +251,7 @@ def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[t
         notice = result.notices[message.notice_id]
         alarm = result.alarms[notice.alarm_id]
         alert = message.alert(alarm, now)
-        if alarm.open and alarm.followers is not None:
+        if alarm.open and alert["followers"] is not None:
             if alarm.id not in listed_followers:
                 listed_followers[alarm.id] = ctx.ask(alarms.first_followers, alarm.id, MAX_LISTED)
             alert["behind"] = listed_followers[alarm.id]

@@ -454,6 +454,7 @@ class Escalator:
                 people=audience.people,
             )
             message.follower_state = self._follower_state
+            message.follower_count = len({problem.alarm_id for problem in self.problems} - {self.notice.alarm_id})
             self._messages.append(message)
             page = Page(
                 notification_id=message.id,

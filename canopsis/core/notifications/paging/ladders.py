@@ -136,6 +136,7 @@ class _LadderSender:
             people=page.people,
             context=page.context,
             follower_state=page.follower_state,
+            follower_count=page.follower_count,
             waiting=tuple(Rung(name, started_at + delay) for name, delay in delays.items()),
             reserve=tuple(name for name in defaults if name not in delays),
         )
@@ -196,6 +197,7 @@ class _LadderSender:
             people=ladder.people,
             context=context,
             follower_state=ladder.follower_state,
+            follower_count=ladder.follower_count,
         )
         sent = list(ladder.sent)
         for channel in channels:

@@ -9,7 +9,7 @@ from typing import Any
 
 from msgspec import structs, to_builtins
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Followers, Step
 from canopsis.core.alarms.alerts import firing_alerts, subjects_of_alert
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.lifecycle.alert import snapshot_alert
@@ -30,6 +30,7 @@ class OutgoingMessage:
         people: The display names of the contacts who are addressed together with this destination.
         context: Why it is sent, and who is notified next.
         follower_state: The worst state of the grouped alarms that it pages for.
+        follower_count: Their number.
         is_first: Whether the destination has no page from an escalation that is still going on.
         copy_of: For a message to one of a person's channels, the id of the message to the person.
     """
@@ -43,12 +44,17 @@ class OutgoingMessage:
     people: tuple[str, ...] = ()
     context: MessageContext = NO_CONTEXT
     follower_state: int = 0
+    follower_count: int = 0
     is_first: bool = False
     copy_of: str = ""
 
     def alert(self, alarm: Alarm, now: float) -> dict[str, Any]:
         """Return the snapshot of the alarm to store in the outbox, with one history entry for each reported change."""
-        if alarm.followers is not None and WEIGHTS[self.follower_state] > WEIGHTS[alarm.followers.state]:
+        if alarm.followers is None and (count := self.follower_count):
+            # In a storm, followers open under their cause before grouping has counted them.
+            group = Followers(alarms=count, hosts=0, burning=count, state=self.follower_state, by="cause", detail="")
+            alarm = structs.replace(alarm, followers=group)
+        elif alarm.followers is not None and WEIGHTS[self.follower_state] > WEIGHTS[alarm.followers.state]:
             # Grouping updates the cause a moment after a follower has got worse, or has failed again.
             group = structs.replace(alarm.followers, state=self.follower_state, burning=alarm.followers.burning or 1)
             alarm = structs.replace(alarm, followers=group)
