@@ -8,6 +8,8 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from itertools import chain, takewhile
 from math import inf
 from operator import attrgetter
@@ -52,12 +54,17 @@ class JournalEntry(NamedTuple):
     before: Status
 
 
-class JournalBatch(NamedTuple):
+@dataclass(frozen=True)
+class JournalBatch:
     """The entries of one run of the engine, which took place at ``written``."""
 
     number: int
     written: int
     entries: list[JournalEntry]
+
+    @cached_property
+    def last_start(self) -> int:
+        return max(map(_START, self.entries), default=0)
 
 
 class Journal:
@@ -106,9 +113,9 @@ class Journal:
     def last_changes(self, after: int) -> dict[Key, int]:
         """Return the keys whose status has changed later than ``after``, each with the time of its last change."""
         recent = takewhile(lambda batch: batch.written > after, reversed(self._batches))
-        keys = {
-            entry.key for entry in chain(self._unsaved, *(batch.entries for batch in recent)) if entry.start > after
-        }
+        # During a backlog, every batch is recent, but most have only earlier changes.
+        entries = chain(self._unsaved, *(batch.entries for batch in recent if batch.last_start > after))
+        keys = {entry.key for entry in entries if entry.start > after}
         return {key: start for key in keys if (start := self.last_change(key)) > after}
 
     def last_change(self, key: Key) -> int:
