@@ -412,7 +412,10 @@ class _Session:
             if runner.running() or has_changed:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
-            enough_bytes = READ_BYTES if runner.overlaps_writes else 0
+            # Read more only step by step. A sudden backlog may be a storm, which the first batch has yet to show.
+            enough_bytes = min(READ_BYTES, max(STORM_READ_BYTES, 2 * self._bytes_in_progress))
+            if not runner.overlaps_writes:
+                enough_bytes = 0
             if find_urgent := runner.urgency_filter():
                 self._pass_storm(find_urgent)
                 # Use a smaller batch, because an urgent event that arrives meanwhile must wait for it.
