@@ -30,8 +30,11 @@ MIN_BATCH_SECONDS = 0.08
 """The minimum processing time of each part of a split backlog. Smaller parts would mostly pay for transactions."""
 
 RAW_PREFETCH = 2 * BATCH_MESSAGES
-PARTITION_PREFETCH = 64
-"""The prefetch count of a partition queue. It is low because each message holds many events."""
+PARTITION_PREFETCH = 256
+"""The prefetch count of a partition queue, and thus how far a worker can read ahead in a storm."""
+
+PARTITION_MESSAGE_BYTES = 64 << 10
+"""The target size of a message in a partition queue. With the prefetch count, it limits a worker's memory."""
 
 
 @dataclass(slots=True)

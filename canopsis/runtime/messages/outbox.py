@@ -10,6 +10,7 @@ from canopsis.core.events.event import Event
 from canopsis.errors import InputError
 from canopsis.runtime.contract import InternalMessage, Publication, RejectedMessage
 from canopsis.runtime.manifest import Input, Registry
+from canopsis.runtime.messages.intake import PARTITION_MESSAGE_BYTES
 from canopsis.runtime.pipeline import BatchResult, as_messages
 from canopsis.transport.codec import BATCH_BYTES, pack
 from canopsis.transport.publisher import ConfirmingPublisher
@@ -88,7 +89,7 @@ class Outbox:
         for key in keys:
             bodies = self._held.pop(key)
             self._held_bytes -= sum(map(len, bodies))
-            for body in pack(bodies):
+            for body in pack(bodies, PARTITION_MESSAGE_BYTES):
                 yield Publication(DEFAULT_EXCHANGE, queue_name(*key), body)
 
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import msgspec
 
 from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.event_types.regroup import Regroup
 from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
 from canopsis.transport.consumer import Delivery
@@ -65,7 +66,10 @@ class ReadAhead:
             for event, body, is_urgent in zip(events, bodies, find_urgent(events), strict=True):
                 if is_urgent and event.entity_id not in blocked:
                     urgent.append(body)
-                    urgent_entities.add(event.entity_id)
+                    # A ``regroup`` has no facts to overwrite. A growing group sends one every second, and the
+                    # messages that waited for their acknowledgement would use up the prefetch count.
+                    if type(event) is not Regroup:
+                        urgent_entities.add(event.entity_id)
                 else:
                     rest.append(body)
                     blocked.add(event.entity_id)

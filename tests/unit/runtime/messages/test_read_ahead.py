@@ -66,3 +66,13 @@ def test_a_message_is_not_acknowledged_before_an_earlier_one_about_its_entity():
 
     later = [message("x3-urgent")]
     assert (pass_storm(read_ahead, later), later) == (["x3-urgent"], [])
+
+
+def test_the_regroups_of_a_growing_group_do_not_use_up_the_prefetch_count():
+    def regroup(event_id):
+        return made(event_id, 1e9, component="x", event_type="regroup")
+
+    first = delivery("queue", msgspec.json.encode([made("a1", 1e9, component="a"), regroup("x1-urgent")]))
+    waiting = [first, delivery("queue", msgspec.json.encode([regroup("x2-urgent")]))]
+    assert pass_storm(ReadAhead(), waiting) == ["x1-urgent", "x2-urgent"]
+    assert waiting == [first]
