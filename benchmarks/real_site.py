@@ -31,7 +31,7 @@ from canopsis.ops import wait
 from canopsis.store import alarms, change_feed, entities, notifications
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
-from canopsis.store.notifications import notices
+from canopsis.store.notifications import covered_followers, notices
 from canopsis.transport.publisher import ConfirmingPublisher
 
 # isort: split
@@ -242,7 +242,9 @@ class DataCentreFailure:
         # Counting is expensive, so it waits until the sender has read all changes.
         if self._db[change_feed.COLLECTION].find_one({"topic": change_feed.NOTICES}, ["_id"]):
             return False
-        return self._db[notices.COLLECTION].count_documents({"under": {"$gt": ""}}) >= len(self._services)
+        records = self._db[covered_followers.COLLECTION].find({}, ["alarm_ids"])
+        covered = sum(len(record["alarm_ids"]) for record in records)
+        return covered + self._db[notices.COLLECTION].count_documents({"under": {"$gt": ""}}) >= len(self._services)
 
 
 def measure_failure(site: Site, zones: int, _seconds: float) -> Row:

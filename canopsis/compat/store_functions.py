@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection
 
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.notifications.paging.notice import notice_id
 from canopsis.core.subject import names_in
 from canopsis.store import alarms, notifications, rules
 from canopsis.store.alarms import changes, steps
@@ -61,10 +62,9 @@ def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
 def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:
     """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
     members: dict[str, dict[str, list[str]]] = {}
-    with store_errors("reading notices"):
-        for document in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
-            owners = document["problem"].get("owners", []) if "problem" in document else document.get("names", [])
-            members.setdefault(document["under"], {})[document["_id"]] = owners
+    for under, problem in notices.followers(db, notice_ids):
+        rule_id = under.rpartition("/")[2]
+        members.setdefault(under, {})[notice_id(rule_id, problem.alarm_id)] = list(problem.owners)
     return members
 
 

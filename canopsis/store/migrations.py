@@ -55,7 +55,7 @@ from canopsis.store.mongo import fences, indexes
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
-from canopsis.store.notifications import ack_links, applied_config, lanes, notices, tickets
+from canopsis.store.notifications import ack_links, applied_config, covered_followers, lanes, notices, tickets
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -115,6 +115,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     recent_changes.COLLECTION: recent_changes.INDEXES,
     change_feed.COLLECTION: change_feed.INDEXES,
     notices.COLLECTION: notices.INDEXES,
+    covered_followers.COLLECTION: covered_followers.INDEXES,
     applied_config.COLLECTION: (),
     metrics.HOURLY: (),
     metrics.NAMES: (),

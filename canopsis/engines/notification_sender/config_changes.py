@@ -16,7 +16,7 @@ from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
 from canopsis.store import alarms, change_feed, inactive_contacts
 from canopsis.store.mongo.operations import Operation, Writes
-from canopsis.store.notifications import applied_config, notices
+from canopsis.store.notifications import applied_config, covered_followers, notices
 from canopsis.store.notifications.applied_config import AppliedConfig
 
 RECHECK_AFTER = 10.0
@@ -56,12 +56,15 @@ class ConfigWatcher:
 
         waking: list[Operation] = []
         search_for: set[str] = set()
+        covered_ids: set[str] = set()
         if applied is None:
             waking.append(notices.waking_legacy(now))
         elif (applied.directory, applied.rules) != (current.directory, current.rules):
             edited = {rule_id for rule_id, _ in {*applied.rules} ^ {*current.rules}}
             waking += [notices.waking_notifying(now), notices.waking_rules(edited, now)]
             search_for = edited
+            # Covered followers have no timers, so they are woken through the feed.
+            covered_ids = ctx.ask(covered_followers.find_alarm_ids, edited) if edited else set()
             if recheck := tuple(sorted(edited.union(applied.recheck))):
                 current = msgspec.structs.replace(current, recheck=recheck, recheck_at=now + RECHECK_AFTER)
         elif now >= applied.recheck_at:
@@ -70,15 +73,18 @@ class ConfigWatcher:
             return None
 
         paging = [rule for rule in rules.rules if rule.id in search_for and rule.act.pages_any_match]
-        writes = {notices.COLLECTION: waking, change_feed.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
+        changes = _match_open_alarms(paging, rules, now, ctx)
+        covered_ids.difference_update(change.alarm_id for change in changes)
+        changes += [AlarmChange(alarm_id, event_id="", at=now) for alarm_id in sorted(covered_ids)]
+        writes = {notices.COLLECTION: waking, change_feed.COLLECTION: _feed_entries(changes, now, ctx)}
         return Effects(
             write={collection: operations for collection, operations in writes.items() if operations},
             afterwards={applied_config.COLLECTION: [applied_config.build_upsert(current)]},
         )
 
 
-def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, ctx: Context) -> list[Operation]:
-    """Return the writes that queue open alarms for re-evaluation, if they are not OK and match an edited rule."""
+def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, ctx: Context) -> list[AlarmChange]:
+    """Return the changes that queue open alarms for re-evaluation, if they are not OK and match an edited rule."""
     if not edited:
         return []
     patterns = [rule.rule.selector() for rule in edited]
@@ -88,7 +94,10 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
         matching = tuple(rule.id for rule in edited if any(map(rule.matches, subjects)))
         if matching and alarm["state"] and TEST_TAG not in alarm.get("tags", ()):
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))
+    return changes
 
+
+def _feed_entries(changes: Sequence[AlarmChange], now: float, ctx: Context) -> list[Operation]:
     batches = (changes[start : start + CHANGES_PER_DOCUMENT] for start in range(0, len(changes), CHANGES_PER_DOCUMENT))
     return [
         replace(change_feed.insert_entry(change_feed.NOTICES, batch, ctx.new_id(), now), guarded=False)

@@ -32,7 +32,7 @@ from canopsis.store import alarms, change_feed, inactive_contacts, notifications
 from canopsis.store.coordination import leases
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
-from canopsis.store.notifications import alarm_changes, notices, results, unnotified
+from canopsis.store.notifications import alarm_changes, covered_followers, notices, results, unnotified
 
 MAX_INPUTS = 2000
 """The maximum number of alarm changes, of timers and of delivery results that one round processes."""
@@ -165,7 +165,7 @@ class Dispatcher:
                 ungroups_orphans=True,
                 has_backlog=has_backlog,
             )
-            self._followers.invalidate(result.notices.values())
+            self._followers.invalidate(result)
             timers = (notice.wake_at for notice in result.notices.values() if notice.phase is Phase.WAITING)
             self._delay_ends.update(at for at in timers if at and at < now + MAX_PUNCTUAL_DELAY)
             self._failed.attempt("runbooks in messages", runbooks.add_to_messages, result, now)
@@ -234,10 +234,14 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
         else:
             last.append(notices.build_upsert(notice, now, is_new=is_new))
 
+    covered: list[Operation] = [notices.build_covered_insert(record, ctx.new_id(), now) for record in result.covered]
+    stored = (notice for notice in result.notices.values() if notice.id not in result.new_notice_ids)
+    covered += covered_followers.build_removals(notice for notice in stored if notice.group.regrouped)
+
     marks = [write for via, marked in result.marks.items() for write in unnotified.mark_writes(via, marked)]
     return Effects(
         write=_without_empty({alarms.COLLECTION: marks, notices.COLLECTION: first, notifications.COLLECTION: outbox}),
-        afterwards=_without_empty({notices.COLLECTION: last}),
+        afterwards=_without_empty({notices.COLLECTION: last, covered_followers.COLLECTION: covered}),
     )
 
 

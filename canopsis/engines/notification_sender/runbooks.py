@@ -40,7 +40,8 @@ class RoundRunbooks:
 
     def _read_holds(self, alarms: Collection[Alarm], now: float) -> dict[str, RepairHold]:
         state = self._database.ask(automation.read)
-        for run in self._database.ask(runs.find_automatic, [alarm.id for alarm in alarms], self._failed.attempt):
+        unread = [alarm.id for alarm in alarms if alarm.id not in self._runs]
+        for run in self._database.ask(runs.find_automatic, unread, self._failed.attempt):
             self._runs.setdefault(run.alarm_id, []).append(run)
         holds = {}
         for alarm in alarms:

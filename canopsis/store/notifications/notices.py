@@ -1,11 +1,12 @@
 """Stores notices. A notice is the notification state of one alarm under one notification rule.
 
-Only the dispatcher, which decides whom to notify and when, writes notices.
+Only the dispatcher, which decides whom to notify and when, writes notices. The reads here include those that a record
+of ``covered_followers`` stands in for. If a follower is in both collections, its own notice counts.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from datetime import UTC, datetime
 from functools import lru_cache
 
@@ -13,11 +14,13 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.notifications.paging import legacy_notices
-from canopsis.core.notifications.paging.notice import Notice, Phase, Problem
+from canopsis.core.notifications.paging.covered_followers import CoveredFollowers
+from canopsis.core.notifications.paging.notice import Notice, Phase, Problem, alarm_id_of, notice_id
 from canopsis.core.structs import prepare
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Document, Update, Upsert
+from canopsis.store.mongo.operations import Document, Insert, Update, Upsert
+from canopsis.store.notifications import covered_followers
 
 COLLECTION = "notices"
 
@@ -44,6 +47,8 @@ _BATCH_SIZE = 10_000
 
 def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
     """Return each alarm's notification state per rule, converting the format of earlier releases. Raises StoreError."""
+    # Read the records first: a follower leaves its record only after its own notice is stored.
+    records = covered_followers.of_alarms(db, alarm_ids)
     with store_errors("reading notices"):
         documents = list(db[COLLECTION].find({"alarm_id": {"$in": sorted(alarm_ids)}}, batch_size=_BATCH_SIZE))
     legacy = [document for document in documents if legacy_notices.is_legacy(document)]
@@ -55,7 +60,8 @@ def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
         for document in legacy:
             sent = last_messages.get((document["alarm_id"], document["rule"]), {})
             notices.append(legacy_notices.convert_notice(document, sent))
-    return notices
+    covered = (record.build_notice(follower) for record in records for follower in record.followers)
+    return list({notice.id: notice for notice in (*covered, *notices)}.values())
 
 
 def recently_resolved(db: Store, entity_ids: Collection[str], since: float) -> set[str]:
@@ -96,19 +102,38 @@ def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem
     ``notice_ids`` identifies the notification states (notices) of the root causes. Each result is a pair of one of
     these ids and a summary of an alarm that is grouped under it.
     """
-    return _find_followers(db, {"under": {"$in": sorted(notice_ids)}})
+    covered = _problems_by_notice_id(covered_followers.of_causes(db, notice_ids))
+    condition: Document = {"under": {"$in": sorted(notice_ids)}}
+    own = _find_followers(db, {"_id": {"$in": sorted(covered)}}) if covered else {}
+    stored = covered | own | _find_followers(db, condition)
+    wanted = set(notice_ids)
+    return [pair for pair in stored.values() if pair is not None and pair[0] in wanted]
 
 
 def followers_among(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
     """Return the pairs of ``followers`` for those of these notices that are followers. Raises StoreError."""
-    return _find_followers(db, {"_id": {"$in": sorted(notice_ids)}})
+    covered = _problems_by_notice_id(covered_followers.of_alarms(db, {*map(alarm_id_of, notice_ids)}))
+    stored = covered | _find_followers(db, {"_id": {"$in": sorted(notice_ids)}})
+    return [pair for pair in map(stored.get, notice_ids) if pair is not None]
 
 
-def _find_followers(db: Store, condition: Document) -> list[tuple[str, Problem]]:
+def _problems_by_notice_id(records: Iterable[CoveredFollowers]) -> dict[str, tuple[str, Problem] | None]:
+    return {
+        notice_id(record.rule, follower.alarm_id): (record.under, record.build_problem(follower))
+        for record in records
+        for follower in record.followers
+    }
+
+
+def _find_followers(db: Store, condition: Document) -> dict[str, tuple[str, Problem] | None]:
+    """Return the pair of ``followers`` for each matching notice by its id, or None if it is no follower."""
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
         cursor = db[COLLECTION].find(condition, fields, batch_size=_BATCH_SIZE)
-        return [(document["under"], _problem_of(document)) for document in cursor if document.get("under")]
+        return {
+            document["_id"]: (document["under"], _problem_of(document)) if document.get("under") else None
+            for document in cursor
+        }
 
 
 def _problem_of(document: Document) -> Problem:
@@ -130,6 +155,10 @@ def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
     kept = notifications.KEPT if notice.phase is Phase.CLOSED else KEPT_OPEN
     document["expires"] = datetime.fromtimestamp(now + kept, UTC)
     return Upsert(notice.id, document, document if is_new else None, replaces=True)
+
+
+def build_covered_insert(record: CoveredFollowers, new_id: str, now: float) -> Insert:
+    return covered_followers.build_insert(record, new_id, datetime.fromtimestamp(now + KEPT_OPEN, UTC))
 
 
 def waking_notifying(now: float) -> Update:

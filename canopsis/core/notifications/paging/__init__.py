@@ -11,6 +11,8 @@ delivery results (``rounds``), and passes each alarm concerned through seven sta
 6. ``updates`` and ``past_problems``: who needs to learn of a change, or of the end?
 7. ``ladders``: by which of a person's channels?
 
+In a storm, most new followers skip the stages: see ``covered_followers``.
+
 The terms:
 
 - A *notice* is the stored state of one rule for one alarm. It has a part for each stage, such as ``notice.waits``.

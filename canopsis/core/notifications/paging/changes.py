@@ -33,6 +33,23 @@ class AlertMatch(msgspec.Struct, frozen=True, array_like=True):
     is_resolved: bool = False
 
 
+class NewFollower(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """What the sender needs to know about an alarm that opened as a follower, so that it need not read the alarm.
+
+    Attributes:
+        name, owners: As in ``Problem``.
+        failed_at: The time of its check.
+        signatures: The signature of each paging rule that it matches, by rule id.
+    """
+
+    cause_id: str
+    cause_name: str
+    name: str
+    owners: tuple[str, ...]
+    failed_at: float
+    signatures: dict[str, str]
+
+
 class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     """One event's effect on an alarm. It is stored as an array, so new fields go at the end and need a default.
 
@@ -54,6 +71,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         pending_until: If only a delay rule mutes the alarm, when that ends. Otherwise 0.
         author: Who acted, if the change is an action other than *Resolve*.
         marks: The acknowledgement, snooze or cancellation that it put on the whole alarm, even during maintenance.
+        follower: Set if a plain check opened the alarm as a follower. See ``covered_followers``.
     """
 
     alarm_id: str
@@ -75,6 +93,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     pending_until: float = 0.0
     author: str = ""
     marks: tuple[str, ...] = ()
+    follower: NewFollower | None = None
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

@@ -14,6 +14,7 @@ from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging import holds, ladders, manual_pages, past_problems
 from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.covered_followers import CoverageCheck, CoveredFollowers
 from canopsis.core.notifications.paging.escalation_and_handover import Escalator
 from canopsis.core.notifications.paging.fallback import find_unnotified, page_fallback
 from canopsis.core.notifications.paging.notice import (
@@ -79,6 +80,7 @@ class RoundResult:
         new_notice_ids: The records that were not stored before.
         cause_notice_ids: The records that must be stored before the others: those of alarms that have or had followers,
             and those that continue the problem of an earlier alarm.
+        covered: The records of the new followers that got no notices of their own.
         messages: The messages to queue, in order.
         withdrawn: The ids of the queued messages that should not be sent any more.
         marks: The current "nobody notified" markers, as ``{id of the escalating alarm: {id of the marked alarm: …}}``.
@@ -88,6 +90,7 @@ class RoundResult:
     notices: dict[str, Notice] = field(default_factory=dict)
     new_notice_ids: set[str] = field(default_factory=set)
     cause_notice_ids: set[str] = field(default_factory=set)
+    covered: list[CoveredFollowers] = field(default_factory=list)
     messages: list[OutgoingMessage] = field(default_factory=list)
     withdrawn: set[str] = field(default_factory=set)
     marks: dict[str, dict[str, UnnotifiedMark]] = field(default_factory=dict)
@@ -194,8 +197,10 @@ class _Round:
             if change.opened_on:
                 self._openings.setdefault(change.opened_on, []).append(change)
         self._load_notices({*self._changes, *woken, *self._earlier_alarm_ids()})
+        coverage, covered = self._find_covered_followers(find_repairs)
         for change in changes:
-            self._create_notices(change)
+            if change.alarm_id not in covered:
+                self._create_notices(change)
 
         alarm_ids = {alarm_id for alarm_id, notices in self._notices.items() if notices}
         self._load_groups(alarm_ids)
@@ -204,6 +209,11 @@ class _Round:
                 self._resolved.setdefault(alarm.entity_id, []).append(alarm)
         # A new alarm can continue a problem although it matches no rule, for example as unknown.
         successors = {change.alarm_id for entity_id in self._resolved for change in self._openings.get(entity_id, ())}
+        # A new follower needs the stages after all if it may continue a problem, or has become a cause itself.
+        for alarm_id in covered.keys() & successors.union(self._result.alarms):
+            self._create_notices(covered.pop(alarm_id))
+            successors.add(alarm_id)
+        self._result.covered += coverage.build_records(covered.values())
         self._load_groups(successors - alarm_ids)
         if ungroups_orphans:
             self._ungroup_orphans()
@@ -243,6 +253,25 @@ class _Round:
         for notice in self._records.notices(alarm_ids):
             self._notices[notice.alarm_id][notice.rule] = notice
             self._stored[notice.id] = notice.copy()
+
+    def _find_covered_followers(
+        self, find_repairs: RepairFinder | None
+    ) -> tuple[CoverageCheck, dict[str, AlarmChange]]:
+        """Return the check that was used, and the opening of each covered follower by alarm id."""
+        openings, cause_ids = [], set()
+        for opening, *later_openings in self._openings.values():
+            follower, alarm_id = opening.follower, opening.alarm_id
+            has_other_input = later_openings or len(self._changes[alarm_id]) > 1 or self._notices[alarm_id]
+            # The stored notices of a cause do not show the changes of this round yet.
+            if follower is not None and not has_other_input and follower.cause_id not in self._changes:
+                openings.append(opening)
+                cause_ids.add(follower.cause_id)
+        causes = list(self._records.alarms(cause_ids)) if cause_ids else []
+        repairs = find_repairs(causes, self._now) if find_repairs is not None else {}
+        cause_ids = {cause.id for cause in causes if cause.id not in repairs}
+        cause_notices = self._records.notices(cause_ids) if cause_ids else ()
+        check = CoverageCheck(cause_notices, rules=self._rules, directory=self._directory, now=self._now)
+        return check, {opening.alarm_id: opening for opening in openings if check.is_covered(opening)}
 
     def _create_notices(self, change: AlarmChange) -> None:
         rule_ids = [*change.triggered, *change.queued]
@@ -299,6 +328,10 @@ class _Round:
     def _load_followers(self) -> None:
         # Query for all notices, because a cause's count of followers is updated slightly later and may be stale.
         self._followers = self._records.followers(self._stored.keys()) if self._stored else {}
+        for record in self._result.covered:
+            if record.under in self._stored:
+                problems = {follower.alarm_id: record.build_problem(follower) for follower in record.followers}
+                self._followers.setdefault(record.under, {}).update(problems)
 
     def _apply_delivery_results(self) -> None:
         # Include failed messages, because an operator can retry them.

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
+from msgspec import structs
+
 from canopsis.core.alarms.alarm import OPERATOR_MARKS, SYSTEM, TEST_TAG
 from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import Subject, read_alerts, subjects_of
@@ -17,15 +19,18 @@ from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.page import CHANGE_SCOPE, Escalate, PageSomebody
+from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.messages.context import FROM_MESSAGE, PageRequest
+from canopsis.core.notifications.messages.wording import title_of
 from canopsis.core.notifications.paging.alert_matching import match_alert
-from canopsis.core.notifications.paging.changes import AlarmChange, AlertMatch
+from canopsis.core.notifications.paging.changes import AlarmChange, AlertMatch, NewFollower
 from canopsis.core.notifications.paging.holds import Alert, explain_silence, is_muted
 from canopsis.core.notifications.paging.outgoing import change_id, notification_id
+from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.write_back import needs_write_back
@@ -130,7 +135,24 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         author=speaker(event) if isinstance(event, Action) and not isinstance(event, Resolve) else "",
         marks=tuple(OPERATOR_MARKS.keys() & words_and_muted),
     )
+    if change.opened_on and JOIN in words:
+        change = structs.replace(change, follower=_describe_new_follower(change, alert, matching))
     return Routing(change, send_now, triggered, held, snapshots)
+
+
+def _describe_new_follower(change: AlarmChange, alert: Alert, matching: Sequence[ActiveRule]) -> NewFollower | None:
+    """Return the facts about a new follower, or None if its notices depend on more than these."""
+    paging = [rule for rule in matching if rule.act.mode is Mode.PAGING]
+    signatures = {rule.id: rule.act.signature for rule in paging}
+    has_plain_rules = all(rule.act.pages_any_match and not rule.act.text_fields for rule in paging)
+    has_other_rules = change.queued or any(rule_id not in signatures for rule_id in change.triggered)
+    is_plain_check = change.checked_at and not (change.is_muted or alert["alerts"] or alert["unstable"])
+    if not (paging and has_plain_rules and is_plain_check) or has_other_rules or not alert["cause"]:
+        return None
+    cause = alert["cause"]
+    return NewFollower(
+        cause["alarm_id"], cause["name"], title_of(alert), owners_of(alert), alert["updated"], signatures
+    )
 
 
 def _end_of_delay(alert: Alert) -> float:

@@ -22,6 +22,15 @@ from canopsis.core.status import FLAPPING
 MAX_UNCONFIRMED = 50
 
 
+def filter_owners(owners: tuple[str, ...], rule: CompiledRule, directory: Directory) -> tuple[str, ...]:
+    """Filter a team, an owner and an assignee down to those that affect who is paged.
+
+    Grouped alarms and alerts for which this returns the same tuple share one escalation.
+    """
+    roles = rule.alarm_roles | directory.contact_roles
+    return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
+
+
 @dataclass(slots=True, kw_only=True)
 class Situation:
     """The inputs for deciding which notifications one alarm needs now, and the messages that result.
@@ -88,12 +97,7 @@ class Situation:
         return tuple(dict.fromkeys(owner for tracked in alerts for owner in self.owners_of_alert(tracked)))
 
     def filter_owners(self, owners: tuple[str, ...], rule: CompiledRule) -> tuple[str, ...]:
-        """Filter a team, an owner and an assignee down to those that affect who is paged.
-
-        Grouped alarms and alerts for which this returns the same tuple share one escalation.
-        """
-        roles = rule.alarm_roles | self.directory.contact_roles
-        return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
+        return filter_owners(owners, rule, self.directory)
 
     def recipients_named(self, name: str) -> list[Recipient]:
         """Return the records of what the destination ``name`` was sent about this alarm, one for each rule."""
