@@ -21,6 +21,7 @@ from tests.paging_simulator.oracle import VIOLATION_KINDS, check_day
 from tests.paging_simulator.runner import Summary, run_days, simulate
 from tests.paging_simulator.scenario import DAY, MINUTE, Day
 from tests.paging_simulator.shrinking import shrink
+from tests.paging_simulator.storm_days import generate_storm_day
 from tests.paging_simulator.timeline import format_timeline
 from tests.paging_simulator.variations import vary_scenario
 
@@ -37,6 +38,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=positive, default=1, help="processes to use")
     other = parser.add_mutually_exclusive_group()
     other.add_argument("--sabotage", action="store_true", help="lose one page in a hundred, to test the safety check")
+    other.add_argument("--storm", action="store_true", help="generate storms, and take the paths of large ones")
     other.add_argument("--release", choices=RELEASES, default="", help="test this earlier release, not the checkout")
     parser.add_argument("--vary", action="store_true", help="vary the regression scenarios instead of generating days")
     parser.add_argument("--shrink", action="store_true", help="with --days 1, keep only what the first violation needs")
@@ -100,6 +102,8 @@ def format_summary(summary: Summary) -> str:
         f"{summary.message_count / days:.1f} messages, "
         f"{1000 * summary.cpu_seconds / days:.1f} ms of CPU."
     ]
+    if summary.covered_followers:
+        lines.append(f"{summary.covered_followers} notices of covered followers equal those that the stages make.")
     for title, seeds_by_name in (("Violations", summary.violations), ("Known faults", summary.faults)):
         lines += [f"{title}:"] if seeds_by_name else []
         for name, seeds in sorted(seeds_by_name.items()):
@@ -123,6 +127,8 @@ def main() -> int:
     if arguments.release:
         pipeline = f"release_{arguments.release.replace('.', '_')}"
     make_day = vary_scenario if arguments.vary else generate_day
+    if arguments.storm:
+        pipeline, make_day = "storm", generate_storm_day
     if arguments.days == 1 and not arguments.json:
         day = make_day(arguments.seed)
         if arguments.shrink:

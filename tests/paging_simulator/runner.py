@@ -22,6 +22,7 @@ class Summary:
     """The result of some days.
 
     Attributes:
+        covered_followers: How many notices were made without the stages.
         operations: How often each kind of incident and operation was generated.
         violations: The seeds of the days that violate each invariant.
         faults: The seeds of the days that show each known fault of release 1.1.0.
@@ -32,6 +33,7 @@ class Summary:
     cpu_seconds: float = 0.0
     operation_count: int = 0
     message_count: int = 0
+    covered_followers: int = 0
     operations: Counter[str] = field(default_factory=Counter)
     violations: dict[str, list[int]] = field(default_factory=dict)
     faults: dict[str, list[int]] = field(default_factory=dict)
@@ -42,6 +44,7 @@ class Summary:
         self.cpu_seconds += other.cpu_seconds
         self.operation_count += other.operation_count
         self.message_count += other.message_count
+        self.covered_followers += other.covered_followers
         self.operations.update(other.operations)
         for own, others in ((self.violations, other.violations), (self.faults, other.faults), (self.lost, other.lost)):
             for name, seeds in others.items():
@@ -66,6 +69,7 @@ def run_days(seeds: Sequence[int], pipeline: str = "current", make_day: Callable
             raise
         summary.operation_count += len(day.operations)
         summary.message_count += len(observations.messages)
+        summary.covered_followers += observations.covered_followers
         summary.operations.update(day.incidents)
         summary.operations.update(
             operation.action if isinstance(operation, Act) else type(operation).__name__ for operation in day.operations
@@ -76,7 +80,7 @@ def run_days(seeds: Sequence[int], pipeline: str = "current", make_day: Callable
             reported = {alarm_id for _, alarm_id in observations.safety_reports}
             for alarm in find_lost_alarms(day, observations):
                 summary.lost.setdefault("reported" if alarm.id in reported else "not reported", []).append(seed)
-        elif pipeline != "current":
+        elif pipeline.startswith("release"):
             for fault in classify(day, observations, violations):
                 summary.faults.setdefault(fault, []).append(seed)
     summary.cpu_seconds = time.process_time() - started

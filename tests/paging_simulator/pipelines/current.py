@@ -150,22 +150,13 @@ class Pipeline:
         self._changes.append(routing.change)
 
     def dispatch(self) -> float | None:
-        simulation, now, notices = self._simulation, self._simulation.now, self._database.open_notices
+        now, notices = self._simulation.now, self._database.open_notices
         if self._is_edited:
             self._apply_edits()
         due = {notice.alarm_id for notice in notices.values() if notice.wake_at is not None and notice.wake_at <= now}
         self._last_batch, self._changes = self._changes, []
         woken, self._woken = self._woken | due, set()
-        result = run_round(
-            self._database,
-            rules=self._rules,
-            directory=self._directory,
-            changes=self._last_batch,
-            woken=woken,
-            now=now,
-            grouped_until=simulation.grouping.behind_since,
-            find_repairs=partial(find_holds, simulation.repairs),
-        )
+        result = self._run_round(self._last_batch, woken)
         for notice in result.notices.values():
             self._database.save(notice)
         self._withdraw(result)
@@ -174,6 +165,19 @@ class Pipeline:
         for via, marks in result.marks.items():
             self._write_marks(via, marks)
         return min((notice.wake_at for notice in notices.values() if notice.wake_at is not None), default=None)
+
+    def _run_round(self, changes: list[AlarmChange], woken: set[str]) -> RoundResult:
+        simulation = self._simulation
+        return run_round(
+            self._database,
+            rules=self._rules,
+            directory=self._directory,
+            changes=changes,
+            woken=woken,
+            now=simulation.now,
+            grouped_until=simulation.grouping.behind_since,
+            find_repairs=partial(find_holds, simulation.repairs),
+        )
 
     def note_outcome(self, entry) -> None:
         if entry.message.id in self._watched:
