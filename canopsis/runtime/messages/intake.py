@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from math import ceil
 
 from canopsis.core.decoding.envelope import Envelope, decode_batch
 from canopsis.core.events.event import Event
@@ -23,11 +24,14 @@ BATCH_MESSAGES = 500
 OVERLAPPING_BATCHES = 3
 """With a backlog, this many batches are read at once, so that one can be processed while another is written."""
 
-READ_BYTES, STORM_READ_BYTES = 3 << 20, 400 << 10
+READ_BYTES, STORM_READ_BYTES = 3 << 20, 800 << 10
 """The bytes that a worker reads for one batch, normally and in a storm. Messages vary too much in size to count."""
 
-MIN_BATCH_SECONDS = 0.08
-"""The minimum processing time of each part of a split backlog. Smaller parts would mostly pay for transactions."""
+MIN_BATCH_SECONDS, MIN_BATCH_EVENTS = 0.08, 250
+"""The minimum processing time and size of each part of a split backlog. Smaller parts mostly pay for transactions.
+
+By time alone, a slower machine would need more transactions for the same events.
+"""
 
 RAW_PREFETCH = 2 * BATCH_MESSAGES
 PARTITION_PREFETCH = 256
@@ -51,6 +55,10 @@ class BatchSizer:
     def messages_in(self, seconds: float) -> int:
         """Estimate how many messages the engines can process in ``seconds``."""
         return max(1, int(seconds / self.seconds_per_message))
+
+    def min_messages(self) -> int:
+        """Return the smallest number of messages that is worth a transaction of its own."""
+        return max(self.messages_in(MIN_BATCH_SECONDS), ceil(MIN_BATCH_EVENTS / self.events_per_message))
 
     def messages(self) -> int:
         return max(1, int(self.part * min(BATCH_MESSAGES, BATCH_EVENTS / self.events_per_message)))
@@ -148,7 +156,7 @@ class Intake:
     def split(self, deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
         """Split a backlog of messages into batches that, where possible, share no partition. Queue order is kept."""
         largest = self.pace.messages()
-        smallest = min(largest, self.pace.messages_in(MIN_BATCH_SECONDS))
+        smallest = min(largest, self.pace.min_messages())
         if len(deliveries) < 2 * smallest:
             return [deliveries]
         by_partition: dict[int, list[Delivery]] = {}

@@ -353,11 +353,11 @@ class TestBacklog:
         assert ("confirm" in backlog.log[: backlog.log.index("send host1")]) is waits
         assert backlog.log[-1] == "confirm"
 
-    @pytest.mark.parametrize(("seconds", "batches"), [(0.0001, 1), (1.0, 2)])
-    def test_a_batch_is_split_only_when_processing_is_slow(self, seconds, batches):
+    @pytest.mark.parametrize(("events", "seconds", "batches"), [(100, 0.0001, 1), (100, 1.0, 2), (10, 1.0, 1)])
+    def test_a_batch_is_split_only_when_it_is_slow_and_has_many_events(self, events, seconds, batches):
         intake = Work(FakeEngine("context")).runner.intake
         for _ in range(20):
-            intake.pace.learn(1, 1, seconds)
+            intake.pace.learn(1, events, seconds)
         assert len(intake.split([delivery(f"Engine_context.0{at % 2}", b"[]") for at in range(10)])) == batches
 
     def test_nothing_is_written_or_published_after_partition_ownership_is_lost(self, servers):
