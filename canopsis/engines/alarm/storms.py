@@ -28,13 +28,13 @@ from canopsis.store import alarms
 from canopsis.store.live_rules import LiveRules
 
 MIN_OPENINGS = 50
-"""A batch is part of a storm if it opens this many alarms. For fewer, the lookups cost more than they save."""
+"""A batch begins or prolongs a storm if it opens this many alarms. For fewer, the lookups cost more than they save."""
 
 HOST_CHECKS_KEPT = 30.0
 """Seconds for which the batches of a storm share their lookups of host checks."""
 
 OUTAGE_KEPT = 30.0
-"""Seconds after a storm's last batch during which the worker still processes unrelated events first."""
+"""Seconds after a storm's last large batch during which the worker still processes unrelated events first."""
 
 
 class CachedEntity(Protocol):
@@ -81,7 +81,9 @@ class StormLookups:
         """Return the hosts' state, or None if ``changing`` is no storm or no host has an alarm. Raises StoreError."""
         checks = [event for event in changing if type(event) is Check]
         openings = [check for check in checks if check.state and self._memory[check.entity_id].alarm is None]
-        if len(openings) < MIN_OPENINGS:
+        # A storm also has small batches, and each of their alarms would need a ``regroup`` event.
+        continues_storm = bool(openings and self.current_outage(ctx.now).down_hosts)
+        if len(openings) < MIN_OPENINGS and not continues_storm:
             return None
         return self._failed.attempt("grouping of new alarms", self._load_hosts, openings, batch, ctx)
 
@@ -106,7 +108,9 @@ class StormLookups:
         for event in batch.events:
             if event.resource is None and type(event) is Check and not event.state:
                 ok_hosts[event.component] = max(event.timestamp, ok_hosts.get(event.component, 0.0))
-        outage, self._last_storm_at = self.current_outage(ctx.now), ctx.now
+        outage = self.current_outage(ctx.now)
+        if len(openings) >= MIN_OPENINGS:
+            self._last_storm_at = ctx.now
         return StormBatch(down_hosts, ok_hosts, outage)
 
     def _find_alarms(self, hosts: Collection[str], ctx: Context) -> list[Alarm]:

@@ -329,6 +329,15 @@ def test_the_followers_in_a_storm_are_written_once(outage, down_hosts, restarts)
     assert len(outage.messages()) == 1
 
 
+def test_small_batches_are_part_of_a_storm_but_do_not_prolong_it(outage):
+    outage.checks(2, on_each_host("http"))
+    for name in ("host001/disk", "host002/disk"):
+        outage.wait(20)
+        outage.checks(2, [name])
+    outage.run(1)
+    assert [outage.alarm(name)["rev"] for name in ("host001/disk", "host002/disk")] == [1, 2]
+
+
 @pytest.mark.parametrize("restarts", [False, True])
 def test_unrelated_alarms_in_a_storm_never_join_the_group(outage, restarts):
     outage.save("grouping-rule", "power", by="never", pattern={"resource": "ups"})
