@@ -1,4 +1,4 @@
-"""Limits processes to a share of one core, without root, by stopping them whenever they have used more."""
+"""Limits the CPU time of processes, without root."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ import signal
 import threading
 import time
 from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from figures import cpu_seconds
 
@@ -17,6 +18,7 @@ MAX_SAVED_SECONDS = 0.05
 
 @contextmanager
 def limited(pids: Collection[int], share: float) -> Iterator[None]:
+    """Give each process a share of one core, by stopping it whenever it has used more."""
     done = threading.Event()
     threads = [threading.Thread(target=_limit, args=(pid, share, done)) for pid in pids]
     for thread in threads:
@@ -27,6 +29,25 @@ def limited(pids: Collection[int], share: float) -> Iterator[None]:
         done.set()
         for thread in threads:
             thread.join()
+
+
+@contextmanager
+def one_core() -> Iterator[None]:
+    """Confine this process and all its descendants to one core."""
+    cores = os.sched_getaffinity(0)
+    _set_affinity(os.getpid(), {min(cores)})
+    try:
+        yield
+    finally:
+        _set_affinity(os.getpid(), cores)
+
+
+def _set_affinity(pid: int, cores: set[int]) -> None:
+    for thread in Path(f"/proc/{pid}/task").glob("*"):
+        with suppress(FileNotFoundError, ProcessLookupError):  # The thread has ended.
+            os.sched_setaffinity(int(thread.name), cores)
+            for child in (thread / "children").read_text().split():
+                _set_affinity(int(child), cores)
 
 
 def _limit(pid: int, share: float, done: threading.Event) -> None:

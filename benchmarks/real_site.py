@@ -12,12 +12,14 @@ import statistics
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
+from functools import partial
 from itertools import count
 from math import inf
 from pathlib import Path
 from typing import Any
 
+import cpu_share
 import load
 import real_site_data as data
 from chain import Case, Probes, Run
@@ -247,13 +249,20 @@ class DataCentreFailure:
         return covered + self._db[notices.COLLECTION].count_documents({"under": {"$gt": ""}}) >= len(self._services)
 
 
-def measure_failure(site: Site, zones: int, _seconds: float) -> Row:
+def measure_failure(site: Site, zones: int, _seconds: float, *, on_one_core: bool = False) -> Row:
     with start_real_site(site, zones) as (run, pager):
         run.warm(alarms=0)
-        return DataCentreFailure(run, pager, data.data_centre(zones)).measure()
+        with cpu_share.one_core() if on_one_core else nullcontext():
+            return DataCentreFailure(run, pager, data.data_centre(zones)).measure()
 
 
-PARTS = {"empty": measure_empty, "steady": measure_steady, "failure": measure_failure, "opening": measure_opening}
+PARTS: dict[str, Callable[[Site, int, float], Row]] = {
+    "empty": measure_empty,
+    "steady": measure_steady,
+    "failure": measure_failure,
+    "failure-on-one-core": partial(measure_failure, on_one_core=True),
+    "opening": measure_opening,
+}
 
 
 def summarise(part: str, rows: list[Row]) -> Row:
