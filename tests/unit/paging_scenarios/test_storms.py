@@ -4,19 +4,21 @@ import pytest
 
 from tests.paging_simulator.oracle import check_day
 from tests.paging_simulator.runner import run_days, simulate
-from tests.paging_simulator.scenario import CRITICAL, UNKNOWN, GroupingLag, Host, Report, Rule
+from tests.paging_simulator.scenario import CRITICAL, UNKNOWN, Channel, GroupingLag, Host, Report, Rule
 from tests.paging_simulator.storm_days import generate_storm_day
 from tests.paging_simulator.timeline import format_timeline
 from tests.unit.paging_scenarios.playing import at, build_day
 
 
-def test_the_page_about_a_worse_follower_counts_it_although_grouping_is_behind():
+@pytest.mark.parametrize("ladders", [{}, {"alice": (Channel("alice-push"),)}], ids=["address", "channels"])
+def test_the_page_about_a_worse_follower_counts_it_although_grouping_is_behind(ladders):
     day = build_day(
         Report(at("17:54:59.9"), "db", UNKNOWN),
         GroupingLag(at("18:02:39"), at("18:03:28")),
         Report(at("18:02:42.2"), "db/sql", CRITICAL),
         rules=(Rule("rule0", to=("rota:ops",)),),
         hosts=(Host("db", parent="sw2", team="dba"),),
+        ladders=ladders,
     )
     observations = simulate(day, "storm")
     violations = check_day(day, observations)

@@ -135,6 +135,10 @@ class Escalator:
         """The responsible destinations whose deliveries count."""
         self._messages: list[OutgoingMessage] = []
 
+    @property
+    def follower_count(self) -> int:
+        return len({problem.alarm_id for problem in self.problems} - {self.notice.alarm_id})
+
     def advance(self) -> None:
         """Send the pages and reminders that are due. The site's fallback recipients are paged separately."""
         if self.rule.mode is Mode.EVERY_CHANGE:
@@ -454,7 +458,7 @@ class Escalator:
                 people=audience.people,
             )
             message.follower_state = self._follower_state
-            message.follower_count = len({problem.alarm_id for problem in self.problems} - {self.notice.alarm_id})
+            message.follower_count = self.follower_count
             self._messages.append(message)
             page = Page(
                 notification_id=message.id,

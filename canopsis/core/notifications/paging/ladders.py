@@ -136,18 +136,20 @@ class _LadderSender:
             people=page.people,
             context=page.context,
             follower_state=page.follower_state,
-            follower_count=page.follower_count,
             waiting=tuple(Rung(name, started_at + delay) for name, delay in delays.items()),
             reserve=tuple(name for name in defaults if name not in delays),
         )
         self._send_next(notice, recipient, ladder)
 
-    def _climb(self, notice: Notice, recipient: Recipient, ladder: Ladder) -> None:
-        runs = [
-            escalator.run
+    def _escalators_of(self, notice: Notice, recipient: Recipient) -> list[Escalator]:
+        return [
+            escalator
             for escalator in self._escalators
             if escalator.notice is notice and recipient.name in escalator.run.audience
         ]
+
+    def _climb(self, notice: Notice, recipient: Recipient, ladder: Ladder) -> None:
+        runs = [escalator.run for escalator in self._escalators_of(notice, recipient)]
         is_past = ladder.context.past is not None
         awaits_response = not is_past and recipient.is_current and any(run.escalates for run in runs)
         # For an acknowledged or a past problem, one delivered message is enough.
@@ -197,7 +199,7 @@ class _LadderSender:
             people=ladder.people,
             context=context,
             follower_state=ladder.follower_state,
-            follower_count=ladder.follower_count,
+            follower_count=sum(escalator.follower_count for escalator in self._escalators_of(notice, recipient)),
         )
         sent = list(ladder.sent)
         for channel in channels:

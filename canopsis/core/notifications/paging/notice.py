@@ -244,7 +244,7 @@ class Ladder(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         sent: The channels that have been paged.
         waiting: The channels that follow, the earliest first.
         reserve: The contact's other addresses, which are paged if every channel fails.
-        happened, event_id, people, context, follower_state, follower_count: As in ``OutgoingMessage``.
+        happened, event_id, people, context, follower_state: The content of the page, as in ``OutgoingMessage``.
     """
 
     page_id: str
@@ -257,7 +257,6 @@ class Ladder(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     people: tuple[str, ...] = ()
     context: MessageContext
     follower_state: int = 0
-    follower_count: int = 0
 
     @property
     def is_delivered(self) -> bool:
