@@ -110,6 +110,7 @@ def test_covered_followers_that_have_recovered_are_not_escalated(covered, monkey
     covered.checks(0, [SWITCH, *FOLLOWERS])
     covered.run(1)
     covered.restart()
+    covered.act("comment", SWITCH, output="looking")
     assert not was_escalated(covered)
     assert count_covered(covered) == (60 if dies_before_removing_them else 0)
 

@@ -204,9 +204,9 @@ class CoverageCheck:
         # Near the end of the rule's hours, a follower must record that it is owed a page.
         if notice is None or hours is None or hours.stop <= self._now + MAX_CAUSE_WAIT:
             return _NO_COVERAGE
-        # A cause that has reached nobody must mark each new follower too.
-        has_marks = any(other.escalation.has_marks for other in notices.values())
-        if has_marks or not _is_plainly_paging(notice, rule, self._now):
+        # An escalation that has reached nobody yet may have to mark the new follower too, and its deadline can move.
+        is_unreached = any(run.unreached_since is not None for other in notices.values() for run in other.runs)
+        if is_unreached or not _is_plainly_paging(notice, rule, self._now):
             return _NO_COVERAGE
 
         owners = filter_owners(follower.owners, rule.act, self._directory)
