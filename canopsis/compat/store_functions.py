@@ -17,7 +17,7 @@ from canopsis.store.history import segments
 from canopsis.store.mongo import indexes
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes, notices
+from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, covered_followers, lanes, notices
 
 
 def follow_alarms(db: Store, position: str, see: Callable[[changes.ChangedAlarms], object]) -> None:
@@ -62,9 +62,13 @@ def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
 def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:
     """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
     members: dict[str, dict[str, list[str]]] = {}
-    for under, problem in notices.followers(db, notice_ids):
-        rule_id = under.rpartition("/")[2]
-        members.setdefault(under, {})[notice_id(rule_id, problem.alarm_id)] = list(problem.owners)
+    for record in covered_followers.of_causes(db, notice_ids):
+        for follower in record.followers:
+            members.setdefault(record.under, {})[notice_id(record.rule, follower.alarm_id)] = list(record.owners)
+    with store_errors("reading notices"):
+        for document in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
+            owners = document["problem"].get("owners", []) if "problem" in document else document.get("names", [])
+            members.setdefault(document["under"], {})[document["_id"]] = owners
     return members
 
 
