@@ -159,6 +159,7 @@ class Process:
             "schema": schema.VERSION,
             "marks": True,
             "checkpoints": True,
+            "covered_followers": True,
             "engines": list(self._engines),
             "partitions": sorted(self._runner.partitions),
             "counters": self.counters.documents(),
