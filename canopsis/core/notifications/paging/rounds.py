@@ -197,7 +197,9 @@ class _Round:
             if change.opened_on:
                 self._openings.setdefault(change.opened_on, []).append(change)
         self._load_notices({*self._changes, *woken, *self._earlier_alarm_ids()})
-        coverage, covered = self._find_covered_followers(find_repairs)
+        new_followers = self._find_new_followers()
+        coverage = self._load_coverage(new_followers, find_repairs)
+        covered = {opening.alarm_id: opening for opening in new_followers if coverage.is_covered(opening)}
         for change in changes:
             if change.alarm_id not in covered:
                 self._create_notices(change)
@@ -254,24 +256,25 @@ class _Round:
             self._notices[notice.alarm_id][notice.rule] = notice
             self._stored[notice.id] = notice.copy()
 
-    def _find_covered_followers(
-        self, find_repairs: RepairFinder | None
-    ) -> tuple[CoverageCheck, dict[str, AlarmChange]]:
-        """Return the check that was used, and the opening of each covered follower by alarm id."""
-        openings, cause_ids = [], set()
+    def _find_new_followers(self) -> list[AlarmChange]:
+        """Return the changes that open an alarm as a follower, if this round has nothing else to decide about it."""
+        openings = []
         for opening, *later_openings in self._openings.values():
             follower, alarm_id = opening.follower, opening.alarm_id
             has_other_input = later_openings or len(self._changes[alarm_id]) > 1 or self._notices[alarm_id]
             # The stored notices of a cause do not show the changes of this round yet.
             if follower is not None and not has_other_input and follower.cause_id not in self._changes:
                 openings.append(opening)
-                cause_ids.add(follower.cause_id)
+        return openings
+
+    def _load_coverage(self, new_followers: Iterable[AlarmChange], find_repairs: RepairFinder | None) -> CoverageCheck:
+        """Read what the pages about these followers' causes cover. A cause that is being repaired covers nothing."""
+        cause_ids = {opening.follower.cause_id for opening in new_followers if opening.follower}
         causes = list(self._records.alarms(cause_ids)) if cause_ids else []
         repairs = find_repairs(causes, self._now) if find_repairs is not None else {}
         cause_ids = {cause.id for cause in causes if cause.id not in repairs}
         cause_notices = self._records.notices(cause_ids) if cause_ids else ()
-        check = CoverageCheck(cause_notices, rules=self._rules, directory=self._directory, now=self._now)
-        return check, {opening.alarm_id: opening for opening in openings if check.is_covered(opening)}
+        return CoverageCheck(cause_notices, rules=self._rules, directory=self._directory, now=self._now)
 
     def _create_notices(self, change: AlarmChange) -> None:
         rule_ids = [*change.triggered, *change.queued]
