@@ -6,6 +6,7 @@ that it still stands for. A follower is taken off that list after it has got a n
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 
@@ -27,20 +28,19 @@ INDEXES = (
 
 _BATCH_SIZE = 10_000
 
+_LOG = logging.getLogger(__name__)
+
 _FOLLOWERS = msgspec.json.Decoder(list[CoveredFollower])
 
 
 def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[CoveredFollowers]:
     """Return the records of these alarms, without their other followers. Raises StoreError."""
-    wanted = set(alarm_ids)
-    documents = _find(db, {"alarm_ids": {"$in": sorted(wanted)}})
-    return [_decode(document, wanted.intersection(document["alarm_ids"])) for document in documents]
+    return _decode(_find(db, {"alarm_ids": {"$in": sorted(alarm_ids)}}), only=set(alarm_ids))
 
 
 def of_causes(db: Store, notice_ids: Collection[str]) -> list[CoveredFollowers]:
     """Return the records under these notices of causes. Raises StoreError."""
-    documents = _find(db, {"under": {"$in": sorted(notice_ids)}})
-    return [_decode(document, set(document["alarm_ids"])) for document in documents]
+    return _decode(_find(db, {"under": {"$in": sorted(notice_ids)}}))
 
 
 def find_alarm_ids(db: Store, rule_ids: Collection[str]) -> set[str]:
@@ -54,9 +54,18 @@ def _find(db: Store, condition: Document, fields: list[str] | None = None) -> li
         return list(db[COLLECTION].find(condition, fields, batch_size=_BATCH_SIZE))
 
 
-def _decode(document: Document, alarm_ids: set[str]) -> CoveredFollowers:
-    followers = [follower for follower in _FOLLOWERS.decode(document["followers"]) if follower.alarm_id in alarm_ids]
-    return msgspec.convert(document | {"followers": followers}, CoveredFollowers)
+def _decode(documents: Iterable[Document], only: set[str] | None = None) -> list[CoveredFollowers]:
+    records = []
+    for document in documents:
+        try:
+            alarm_ids = set(document["alarm_ids"]) if only is None else only.intersection(document["alarm_ids"])
+            stored = _FOLLOWERS.decode(document["followers"])
+            followers = [follower for follower in stored if follower.alarm_id in alarm_ids]
+            records.append(msgspec.convert(document | {"followers": followers}, CoveredFollowers))
+        except (KeyError, TypeError, msgspec.DecodeError) as error:
+            # An error would stop the pages of the cause too. Each follower gets a new notice with its next change.
+            _LOG.warning("record %s of %s is damaged and is skipped: %r", document["_id"], COLLECTION, error)
+    return records
 
 
 def build_insert(record: CoveredFollowers, new_id: str, expires: datetime) -> Insert:
