@@ -63,8 +63,10 @@ def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str
     """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
     members: dict[str, dict[str, list[str]]] = {}
     for record in covered_followers.of_causes(db, notice_ids):
-        for follower in record.followers:
-            members.setdefault(record.under, {})[notice_id(record.rule, follower.alarm_id)] = list(record.owners)
+        covered_ids = [notice_id(record.rule, follower.alarm_id) for follower in record.followers]
+        for under, problem in notices.followers_among(db, covered_ids):
+            if under == record.under:
+                members.setdefault(under, {})[notice_id(record.rule, problem.alarm_id)] = list(problem.owners)
     with store_errors("reading notices"):
         for document in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
             owners = document["problem"].get("owners", []) if "problem" in document else document.get("names", [])

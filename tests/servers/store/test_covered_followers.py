@@ -2,8 +2,9 @@
 
 import pytest
 
+from canopsis.compat import store_functions
 from canopsis.runtime.context import StoreContext
-from canopsis.store import alarms, change_feed
+from canopsis.store import alarms, change_feed, migrations
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
 from canopsis.store.notifications import covered_followers, notices
@@ -116,6 +117,16 @@ def test_covered_followers_that_have_recovered_are_not_escalated(covered, monkey
     assert count_covered(covered) == (60 if dies_before_removing_them else 0)
 
 
+def test_an_extension_for_an_earlier_release_sees_the_covered_followers_that_are_left(covered, monkeypatch):
+    monkeypatch.setattr(covered_followers, "build_removals", lambda _written: [])
+    cause, left = (f"{covered.alarm(name)['_id']}/page" for name in (SWITCH, FOLLOWERS[0]))
+    covered.checks(0, FOLLOWERS[1:])
+    covered.run(1)
+    covered.wait(600)
+    covered.wait(600)
+    assert list(store_functions.notice_members(covered.db, [cause])[cause]) == [left]
+
+
 def test_a_record_expires_with_its_last_follower(covered):
     (before,) = covered.db[covered_followers.COLLECTION].find()
     for names, has_expired in ((FOLLOWERS[1:], False), (FOLLOWERS[:1], True)):
@@ -135,6 +146,18 @@ def test_a_covered_follower_that_outlives_its_cause_is_paged_by_itself(covered):
     assert "left_group" in occasions
 
 
+def test_a_damaged_record_stops_neither_the_escalation_nor_the_page_of_a_follower_that_is_left(covered, caplog):
+    covered.db[covered_followers.COLLECTION].update_many({}, {"$set": {"followers": b"[{"}})
+    covered.restart()
+    assert was_escalated(covered)
+    assert "is damaged and is skipped" in caplog.text
+    covered.checks(0, [SWITCH, *FOLLOWERS[1:]])
+    covered.run(1)
+    covered.wait(60)
+    covered.run(7)
+    assert any(message.startswith("net@") and FOLLOWERS[0] in message for message in covered.messages())
+
+
 def test_covered_followers_stop_counting_when_their_rule_no_longer_matches_them(covered):
     covered.save("notification-rule", "page", **RULE | {"pattern": {"component": SWITCH, "state": 2}})
     covered.checks(0, [SWITCH])
@@ -151,7 +174,7 @@ def test_followers_are_not_covered_under_a_rule_that_was_edited_while_they_were_
 
 @pytest.mark.parametrize(("facts", "own_notices"), [({}, 60), ({"covered_followers": True}, 0)])
 def test_followers_get_their_own_notices_while_an_earlier_release_could_take_over(paged, facts, own_notices):
-    leases.announce(paged.db, "sender", "other", 1, facts)
+    leases.announce(paged.db, "sender", "other", 1, {"schema": migrations.VERSION} | facts)
     paged.checks(2, FOLLOWERS)
     paged.now += 0.5
     paged.run(6)
