@@ -35,13 +35,17 @@ def checkpoint_events(partitions: int, now: float) -> list[Event]:
     return [internal_event(Wake, SOURCE | {"resource": name}, now) for name in checkpoint_names(partitions)]
 
 
+def is_checkpoint(event: Event) -> bool:
+    is_own = type(event) is Wake and event.component == BUSINESS_SERVICES_HOST
+    return is_own and (event.resource or "").startswith(_PREFIX)
+
+
 def find_checkpoints(events: Sequence[Event], partitions: int) -> dict[str, int]:
     """Return the time of each checkpoint among ``events``, by its name."""
     if Wake not in map(type, events):
         return {}
-    own = (event for event in events if type(event) is Wake and event.component == BUSINESS_SERVICES_HOST)
     return {
         str(checkpoint.resource): int(checkpoint.timestamp)
-        for checkpoint in own
+        for checkpoint in filter(is_checkpoint, events)
         if checkpoint.resource in checkpoint_names(partitions)
     }

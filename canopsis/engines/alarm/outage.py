@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from canopsis.core.business_services.checkpoints import is_checkpoint
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.regroup import Regroup
-from canopsis.core.events.event import Event
+from canopsis.core.event_types.wake import Wake
+from canopsis.core.events.event import Action, Event
 from canopsis.runtime.contract import Context
 from canopsis.store import entities
 
@@ -27,10 +29,11 @@ class Outage:
         return [self._is_urgent(event) for event in events]
 
     def _is_urgent(self, event: Event) -> bool:
-        if type(event) is not Check:
-            # First pages wait for grouping. Timers and checkpoints rely on all earlier events being processed.
-            return type(event) is Regroup
+        if type(event) is Regroup:
+            return True  # First pages wait for grouping.
+        if not isinstance(event, (Check, Action, Wake)) or is_checkpoint(event):
+            return False  # It may rely on the earlier events of other entities.
         if event.resource is None:
             # A host's failure can explain other alarms. Its recovery must not pass the failures that it explains.
-            return event.state > 1
+            return type(event) is Check and event.state > 1
         return self.down_hosts.isdisjoint((event.component, *self._parents[event.component]))
