@@ -34,11 +34,14 @@ By time alone, a slower machine would need more transactions for the same events
 """
 
 RAW_PREFETCH = 2 * BATCH_MESSAGES
-PARTITION_PREFETCH = 256
+PARTITION_PREFETCH = 1024
 """The prefetch count of a partition queue, and thus how far a worker can read ahead in a storm."""
 
-PARTITION_MESSAGE_BYTES = 64 << 10
-"""The target size of a message in a partition queue. With the prefetch count, it limits a worker's memory."""
+PARTITION_MESSAGE_BYTES = 16 << 10
+"""The target size of a message in a partition queue. With the prefetch count, it limits a worker's memory.
+
+Most messages that arrive during a storm are small, so many small ones let a worker read further than a few large ones.
+"""
 
 
 @dataclass(slots=True)
