@@ -6,7 +6,7 @@ It loads all open alarms at startup and when a grouping rule changes, and otherw
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 
 import msgspec
@@ -35,11 +35,21 @@ MAX_BACKLOG_WAIT = 20.0
 
 @dataclass(frozen=True, slots=True)
 class _RegroupRetry:
-    """Retry state of a ``regroup`` event that has not been applied to its alarm yet."""
+    """Retry state of a ``regroup`` event that has not been applied to its alarm yet.
+
+    Attributes:
+        since: The time of the oldest change that the alarm lacks.
+        at: When the event was last sent.
+        pause: The seconds until it is sent again.
+        sent: The membership that it carried.
+        outdated_at: When the group first changed again after that.
+    """
 
     since: float
     at: float = -inf
     pause: float = FIRST_PAUSE / 2
+    sent: GroupMembership | None = None
+    outdated_at: float = inf
 
     def is_overdue(self, now: float) -> bool:
         """Return whether the ``regroup`` event was sent at least ``pause`` seconds ago."""
@@ -150,13 +160,17 @@ class AlarmGrouper:
     def _schedule_regroups(self, changed: set[str], read: set[str], now: float) -> None:
         for name in changed | read:
             retry = self._retries.pop(name, None)
-            needs_regroup = self._causes.standing.get(name, UNGROUPED) != self._stored[name]
-            if not needs_regroup:
+            wanted, stored = self._causes.standing.get(name, UNGROUPED), self._stored[name]
+            if wanted == stored:
                 continue
             if retry is None:
                 retry = _RegroupRetry(now)
+            elif retry.sent == stored:
+                retry = _RegroupRetry(min(retry.outdated_at, now))
+            elif name in changed and wanted.followers and retry.sent and retry.sent.followers:
+                # Send a group's new size only after the last one is stored. A slow worker would otherwise get more work.
+                retry = replace(retry, outdated_at=min(retry.outdated_at, now))
             elif name in changed:
-                # A growing group is behind since its first event that is still queued, and its page waits for that.
                 retry = _RegroupRetry(now if name in read else retry.since)
             self._retries[name] = retry
 
@@ -169,7 +183,8 @@ class AlarmGrouper:
         due = [name for name, retry in self._retries.items() if retry.at == -inf or name in overdue]
         for name in due:
             retry = self._retries[name]
-            self._retries[name] = _RegroupRetry(retry.since, at=now, pause=min(2 * retry.pause, MAX_PAUSE))
+            pause, membership = min(2 * retry.pause, MAX_PAUSE), self._causes.standing.get(name, UNGROUPED)
+            self._retries[name] = _RegroupRetry(retry.since, at=now, pause=pause, sent=membership)
         return [self._event(name, now) for name in sorted(due, key=self._sending_order)]
 
     def _sending_order(self, name: str) -> tuple[bool, str]:

@@ -8,7 +8,8 @@ from itertools import groupby
 import msgspec
 import pytest
 
-from canopsis.core.decoding.normalise import decode
+from canopsis.core.business_services.checkpoints import checkpoint_events
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
 from canopsis.engines.notification_sender import dispatcher
@@ -387,16 +388,65 @@ def test_an_acknowledgement_does_not_cover_followers_whose_events_were_still_que
     assert [message.context.occasion for message in outage.last] == ["new_followers"]
 
 
+def grow_group(site: Site, services: Iterable[str]) -> list[dict]:
+    """Fail one more service on each host every second. Return the regroup events, which a busy worker has not read."""
+    queued = []
+    for service in services:
+        site.checks(2, on_each_host(service))
+        site.now += 1
+        effects = site.beats["alarm"](site.now, StoreContext(site.db, site.now))
+        write.apply(site.db, effects.write)
+        queued += (raw for message in effects.publish for raw in decode(message.body))
+        site.beat("dispatcher")
+    return queued
+
+
 def test_the_page_about_a_growing_group_waits_until_its_size_is_stored(outage):
-    for service in SERVICES[:7]:
-        outage.checks(2, on_each_host(service))
-        outage.now += 1
-        queued = outage.beats["alarm"](outage.now, StoreContext(outage.db, outage.now))
-        write.apply(outage.db, queued.write)
-        outage.beat("dispatcher")
-    outage.send(*(raw for message in queued.publish for raw in decode(message.body)))
+    outage.send(*grow_group(outage, SERVICES[:7]))
     outage.run(1)
     assert outage.messages() == [f"pager: [critical] {SWITCH} is down; 60 hosts and 420 alarms behind it"]
+
+
+def test_a_busy_worker_is_sent_the_size_of_a_group_only_after_it_has_stored_the_last_one(outage, monkeypatch):
+    monkeypatch.setattr(leases, "is_behind", lambda _db: True)
+    queued = grow_group(outage, SERVICES)
+    assert len(queued) == 1
+    outage.send(*queued)
+    outage.run(1)
+    assert outage.lines() == {SWITCH: 480}
+
+
+def test_a_group_that_keeps_growing_is_paged_once_its_size_at_the_due_time_is_stored(outage, monkeypatch):
+    monkeypatch.setattr(leases, "is_behind", lambda _db: True)
+    outage.send(*grow_group(outage, SERVICES[:6]))
+    outage.beat("dispatcher")
+    queued = grow_group(outage, SERVICES[6:])
+    assert outage.messages() == []
+    outage.send(*queued)
+    for _ in range(2):
+        outage.now += 1
+        write.apply(outage.db, outage.beats["alarm"](outage.now, StoreContext(outage.db, outage.now)).write)
+        outage.beat("dispatcher")
+    assert outage.messages() == [f"pager: [critical] {SWITCH} is down; 60 hosts and 420 alarms behind it"]
+
+
+def test_only_events_that_need_nothing_from_a_storm_may_pass_it(outage):
+    outage.checks(2, on_each_host("http"))
+    find_urgent = outage.beats["alarm"].__self__.urgency_filter(StoreContext(outage.db, outage.now))
+    expected = [
+        ("far/disk", {"state": 2}, True),
+        ("far/disk", {"event_type": "ack", "author": "ann"}, True),
+        ("far/disk", {"event_type": "wake"}, True),
+        ("far/disk", {"event_type": "noevents"}, False),
+        ("far", {"state": 2}, True),
+        (SWITCH, {"state": 0}, False),
+        (SWITCH, {"event_type": "ack", "author": "ann"}, False),
+        ("host001/disk", {"state": 2}, False),
+        ("host001/http", {"event_type": "wake"}, False),
+    ]
+    events = [normalise(outage.event(name, **fields), outage.now) for name, fields, _ in expected]
+    assert find_urgent(events) == [may_pass for _, _, may_pass in expected]
+    assert find_urgent(checkpoint_events(2, outage.now)) == [False, False]
 
 
 def queue_three_rounds_of_followers(site: Site, monkeypatch):
