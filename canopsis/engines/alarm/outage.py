@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from canopsis.core.business_services.checkpoints import is_checkpoint
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.regroup import Regroup
-from canopsis.core.event_types.wake import Wake
-from canopsis.core.events.event import Action, Event
+from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
 from canopsis.store import entities
 
@@ -31,8 +31,8 @@ class Outage:
     def _is_urgent(self, event: Event) -> bool:
         if type(event) is Regroup:
             return True  # First pages wait for grouping.
-        if not isinstance(event, (Check, Action, Wake)) or is_checkpoint(event):
-            return False  # It may rely on the earlier events of other entities.
+        if type(event) is NoEvents or is_checkpoint(event):
+            return False  # These rely on the earlier events of other entities.
         if event.resource is None:
             # A host's failure can explain other alarms. Its recovery must not pass the failures that it explains.
             return type(event) is Check and event.state > 1

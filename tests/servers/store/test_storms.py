@@ -437,6 +437,7 @@ def test_only_events_that_need_nothing_from_a_storm_may_pass_it(outage):
         ("far/disk", {"state": 2}, True),
         ("far/disk", {"event_type": "ack", "author": "ann"}, True),
         ("far/disk", {"event_type": "wake"}, True),
+        ("far/disk", {"event_type": "log"}, True),
         ("far/disk", {"event_type": "noevents"}, False),
         ("far", {"state": 2}, True),
         (SWITCH, {"state": 0}, False),
