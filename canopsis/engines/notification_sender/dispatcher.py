@@ -140,10 +140,10 @@ class Dispatcher:
         # Read this before the alarms, so that their grouping is at least this recent.
         grouped_until, pending = _read_grouping_lag(now, ctx)
         regroups_since: dict[str, float] = {}
-        if pending is not None and pending.others is not None:
-            regroups_since = dict.fromkeys(
-                (*pending.joining, *pending.others), min(pending.since, grouped_until or inf)
-            )
+        if pending is not None:
+            regroups_since = dict.fromkeys(pending.others or (), min(pending.since, grouped_until or inf))
+            # An alarm whose cause is known waits for it, even if the cause was found after the page fell due.
+            regroups_since |= dict.fromkeys(pending.joining, 0.0)
         has_backlog = cache(lambda: ctx.ask(leases.is_behind))
         # The longer wait needs a live worker that reports a backlog, so a dead worker cannot prolong it.
         joining = set(pending.joining) if pending and has_backlog() else ()

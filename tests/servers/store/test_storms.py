@@ -570,6 +570,16 @@ def test_an_alarm_without_a_cause_does_not_wait_for_other_alarms_to_be_grouped(s
     assert run_without_applying_regroups(site, 15) == ["resource:far/disk"]
 
 
+def test_an_overdue_alarm_waits_for_a_cause_that_was_found_after_it_fell_due(site):
+    site.checks(2, ["web/http"])
+    site.beat("alarm")
+    site.now += 10
+    site.checks(2, ["web"])
+    write.apply(site.db, site.beats["alarm"](site.now, StoreContext(site.db, site.now)).write)
+    assert "resource:web/http" not in run_without_applying_regroups(site, 20)
+    assert "resource:web/http" in run_without_applying_regroups(site, 5)
+
+
 @pytest.mark.parametrize(("worker_survives", "seconds_left"), [(True, 65), (False, 5)])
 def test_only_known_followers_wait_two_minutes_for_a_busy_worker(site, monkeypatch, worker_survives, seconds_left):
     monkeypatch.setattr(leases, "is_behind", lambda _db: True)
