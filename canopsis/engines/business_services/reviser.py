@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Set
 from itertools import islice
+from math import inf
 from time import monotonic
 
 from canopsis.core.business_services.graph import Node
@@ -27,6 +28,7 @@ from canopsis.runtime.contract import Context
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store.business_services import history, proposals, sums
 from canopsis.store.business_services.states import PendingRevision
+from canopsis.store.coordination import leases
 from canopsis.store.mongo.operations import Operation
 
 MIN_REPLAYS, REPLAY_SECONDS = 20, 1.0
@@ -34,6 +36,9 @@ MIN_REPLAYS, REPLAY_SECONDS = 20, 1.0
 
 A shorter limit does not help: a postponed replay covers more changes, and has to rewrite what was stored meanwhile.
 """
+
+MAX_POSTPONED_CHANGES, MAX_POSTPONED_SECONDS = 10_000, 60.0
+"""While a worker has a backlog, replays wait for this many late changes or seconds. The journal keeps far more."""
 
 MAX_PROPOSALS = 1000
 
@@ -48,12 +53,15 @@ class Reviser:
         self.pending = dict(pending)
         self._tracker, self._graph, self._journal = tracker, tracker.graph, tracker.evidence.journal
         self._failed = failed
+        self._late_changes = 0
+        self._up_to_date_at = -inf
 
     def schedule(self, second: int, known_until: int) -> None:
         """Queue the business services that depend on a change from before ``second``."""
         nodes_by_start: dict[int, set[Node]] = {}
         for key, start in self._journal.take_backdated(second).items():
             nodes_by_start.setdefault(start, set()).update(self._direct_containers(key))
+            self._late_changes += 1
         for start, nodes in nodes_by_start.items():
             revision = PendingRevision(start, known_until)
             for node in self._graph.containing(nodes):
@@ -66,8 +74,19 @@ class Reviser:
 
         The graph must be settled. Nearly every event is a little late, so most need no replay and are only checked.
         """
-        if not self.pending:
+        if self.pending and self._should_wait(ctx):
             return []
+        writes = self._revise_pending(recorder, ctx) if self.pending else []
+        if not self.pending:
+            self._late_changes, self._up_to_date_at = 0, ctx.now
+        return writes
+
+    def _should_wait(self, ctx: Context) -> bool:
+        """During a backlog, each run has more late events of the same period, and would repeat the last replay."""
+        has_time = 0 <= ctx.now - self._up_to_date_at < MAX_POSTPONED_SECONDS
+        return has_time and self._late_changes < MAX_POSTPONED_CHANGES and ctx.ask(leases.is_behind)
+
+    def _revise_pending(self, recorder: Recorder, ctx: Context) -> list[Operation]:
         starts = {
             start: replay_start(self._journal, start)
             for start in {revision.start for revision in self.pending.values()}

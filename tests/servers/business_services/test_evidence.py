@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.engines.business_services import tracker
+from canopsis.engines.business_services import reviser, tracker
 from canopsis.store.business_services import states
 from canopsis.store.coordination import leases
 from canopsis.store.history import event_log
@@ -162,6 +162,21 @@ def test_late_events_count_at_their_own_times(shop):
     send_late_outage(shop, now - 40, now - 10)
     assert outages(shop) == [(now - 40, now - 10)]
     assert shop.get(f"/business-services/shop/tree?at={now - 20}")[0]["members"][0]["name"] == "db1/postgres"
+
+
+@pytest.mark.parametrize("ends_with", ["the backlog", "a minute", "many changes"])
+def test_during_a_backlog_late_events_are_collected_before_they_are_replayed(shop, monkeypatch, ends_with):
+    shop.wait(55)
+    now = shop.now
+    monkeypatch.setattr(leases, "is_behind", lambda _db: True)
+    send_late_outage(shop, now - 40, now - 10)
+    assert outages(shop) == []
+    if ends_with == "the backlog":
+        monkeypatch.undo()
+    elif ends_with == "many changes":
+        monkeypatch.setattr(reviser, "MAX_POSTPONED_CHANGES", 1)
+    shop.run_for(60 if ends_with == "a minute" else 1)
+    assert outages(shop) == [(now - 40, now - 10)]
 
 
 def test_a_late_failure_meets_the_past_states_of_other_members_after_a_restart(shop):
