@@ -84,7 +84,7 @@ class _Evaluation:
 
         # Stored times never go back, even if this host's clock is behind that of the last instance.
         second = int(now) if last is None else max(int(now), last.last_run)
-        had_revisions = bool(self._reviser.pending)
+        pending_before = dict(self._reviser.pending)
         edited = tracker.follow_edits(definitions, ctx)
         done = tracker.follow(windows, second, ctx)
         changed = tracker.graph.settle()
@@ -120,7 +120,8 @@ class _Evaluation:
         if effects.publish:
             chain.expect_confirms(now)
         is_finished = not definitions and not tracker.has_updates and now - self._subscribed >= _CLEAN_UP_SECONDS
-        is_busy = effects.write or effects.publish or done or had_revisions or tracker.has_updates
+        has_revised = self._reviser.pending != pending_before
+        is_busy = effects.write or effects.publish or done or has_revised or tracker.has_updates
         has_moved = last is None or (last.at, last.interrupted) != (chain.known_until, chain.interrupted)
         is_due = bool(definitions) and last is not None and second - last.last_run >= CHECKPOINT_INTERVAL
         if is_busy or has_moved or is_due:

@@ -54,7 +54,9 @@ class Reviser:
         self._tracker, self._graph, self._journal = tracker, tracker.graph, tracker.evidence.journal
         self._failed = failed
         self._late_changes = 0
-        self._up_to_date_at = -inf
+        self._pass_began = -inf
+        self._left_in_pass: set[str] = set()
+        """A pass revises the business services that were pending when it began. It can take several runs."""
 
     def schedule(self, second: int, known_until: int) -> None:
         """Queue the business services that depend on a change from before ``second``."""
@@ -74,16 +76,17 @@ class Reviser:
 
         The graph must be settled. Nearly every event is a little late, so most need no replay and are only checked.
         """
-        if self.pending and self._should_wait(ctx):
-            return []
+        if not self._left_in_pass:
+            if self.pending and self._should_wait(ctx):
+                return []
+            self._left_in_pass, self._pass_began, self._late_changes = set(self.pending), ctx.now, 0
         writes = self._revise_pending(recorder, ctx) if self.pending else []
-        if not self.pending:
-            self._late_changes, self._up_to_date_at = 0, ctx.now
+        self._left_in_pass.intersection_update(self.pending)
         return writes
 
     def _should_wait(self, ctx: Context) -> bool:
         """During a backlog, each run has more late events of the same period, and would repeat the last replay."""
-        has_time = 0 <= ctx.now - self._up_to_date_at < MAX_POSTPONED_SECONDS
+        has_time = 0 <= ctx.now - self._pass_began < MAX_POSTPONED_SECONDS
         return has_time and self._late_changes < MAX_POSTPONED_CHANGES and ctx.ask(leases.is_behind)
 
     def _revise_pending(self, recorder: Recorder, ctx: Context) -> list[Operation]:
