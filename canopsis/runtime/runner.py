@@ -413,7 +413,7 @@ class _Session:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
             # Read more only step by step. A sudden backlog may be a storm, which the first batch has yet to show.
-            enough_bytes = min(READ_BYTES, max(STORM_READ_BYTES // 2, 2 * self._bytes_in_progress))
+            enough_bytes = min(READ_BYTES, max(STORM_READ_BYTES // 4, 2 * self._bytes_in_progress))
             if not runner.overlaps_writes:
                 enough_bytes = 0
             if find_urgent := runner.urgency_filter():

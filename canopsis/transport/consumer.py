@@ -7,13 +7,13 @@ and the broker redelivers every unacknowledged message. Engines recognise repeat
 
 from __future__ import annotations
 
+import itertools
 import time
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import accumulate, islice
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import Channel, Connection
@@ -88,7 +88,7 @@ class Consumer:
     def gather(self, max_messages: int = 500, max_wait: float = 0.5, *, enough_bytes: int = 0) -> list[Delivery]:
         """Return up to ``max_messages`` received messages, in order within each queue.
 
-        With ``enough_bytes``, it stops after the message that reaches this total size.
+        With ``enough_bytes``, it takes from the queues in turn, and stops after the message that reaches this size.
         Waits up to ``max_wait`` seconds for the first message only. Raises TransportError if the connection, a channel
         or a subscription is lost; the broker then redelivers the unacknowledged messages.
         """
@@ -102,9 +102,15 @@ class Consumer:
                 break
         count = min(max_messages, len(self._ready))
         if enough_bytes:
-            sizes = list(accumulate(len(delivery.body) for delivery in islice(self._ready, count)))
+            self._interleave_queues()
+            sizes = list(itertools.accumulate(len(delivery.body) for delivery in itertools.islice(self._ready, count)))
             count = min(count, bisect_left(sizes, enough_bytes) + 1)
         return [self._ready.popleft() for _ in range(count)]
+
+    def _interleave_queues(self) -> None:
+        """The broker delivers each queue in bursts. An event could wait behind many later ones of other queues."""
+        positions = {queue: itertools.count() for queue in self._subscriptions}
+        self._ready = deque(sorted(self._ready, key=lambda delivery: next(positions[delivery.queue])))
 
     def receive(self) -> None:
         """Add all messages that have arrived to ``buffered``. The prefetch limits them. Raises TransportError."""

@@ -73,6 +73,19 @@ def test_a_batch_ends_with_the_message_that_reaches_its_size_in_bytes(link, queu
     assert len(consumer.buffered) == 5 - expected
 
 
+def test_a_batch_that_is_limited_in_bytes_takes_from_the_queues_in_turn(link, engine):
+    consumer = Consumer(link())
+    for partition, name in enumerate((b"a", b"b")):
+        fill(link(), queue_name(engine, partition), [name + body for body in numbered(3)])
+        consumer.add(queue_name(engine, partition))
+        eventually(lambda count=3 * (partition + 1): consumer.receive() or len(consumer.buffered) == count)
+    batches = [consumer.gather(10, enough_bytes=6) for _ in range(2)]
+    assert [sorted(delivery.body for delivery in batch) for batch in batches] == [
+        [b"a0", b"a1", b"b0"],
+        [b"a2", b"b1", b"b2"],
+    ]
+
+
 def test_gather_returns_an_empty_batch_after_its_timeout(link, queue):
     consumer = Consumer(link())
     consumer.add(queue)
