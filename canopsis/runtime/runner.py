@@ -34,7 +34,7 @@ from canopsis.runtime.messages.poison_messages import (
     is_suspect,
     key_of,
 )
-from canopsis.runtime.messages.read_ahead import FindUrgent, ReadAhead
+from canopsis.runtime.messages.read_ahead import FindUrgent, ReadAhead, build_urgent_batches
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.partitions.assignment import Lease
@@ -454,7 +454,9 @@ class _Session:
         runner, consumer = self._runner, self._consumer
         try:
             splits = self._read_ahead.split(waiting, find_urgent)
-            batches = runner.handle([split.urgent for split in splits], self._outbox, self._alive) if splits else []
+            batches = []
+            for urgent in build_urgent_batches(splits):
+                batches += runner.handle(urgent, self._outbox, self._alive)
         except Fenced as error:
             runner.fenced(error)
             consumer.give_back()

@@ -32,12 +32,34 @@ FindUrgent = Callable[[Sequence[Event]], Sequence[bool]]
 
 @dataclass(frozen=True, slots=True)
 class SplitMessage:
-    """A message, a copy with only its urgent events, and the body that is left: empty if all events are urgent."""
+    """A message with urgent events.
+
+    Attributes:
+        of_hosts, of_services: The encoded urgent events.
+        rest: The body that is left without them. It is empty if all events are urgent.
+    """
 
     original: Delivery
-    urgent: Delivery
+    of_hosts: list[msgspec.Raw]
+    of_services: list[msgspec.Raw]
     urgent_entities: set[str]
     rest: bytes
+
+
+def build_urgent_batches(splits: Sequence[SplitMessage]) -> list[list[Delivery]]:
+    """Return copies of the messages with only their urgent events, in the order in which to process them.
+
+    Hosts come first. A service may seem unrelated only because the failure of its host or switch is waiting too.
+    """
+    of_hosts = [_copy_with(split.original, split.of_hosts) for split in splits if split.of_hosts]
+    of_services = [_copy_with(split.original, split.of_services) for split in splits if split.of_services]
+    return [batch for batch in (of_hosts, of_services) if batch]
+
+
+def _copy_with(message: Delivery, events: list[msgspec.Raw]) -> Delivery:
+    part = copy(message)
+    part.body = msgspec.json.encode(events)
+    return part
 
 
 class ReadAhead:
@@ -61,12 +83,15 @@ class ReadAhead:
                 events = decode_batch(message.body)
             except InvalidEvent:
                 break
-            urgent, rest, urgent_entities = [], [], set()
+            of_hosts, of_services, rest, urgent_entities = [], [], [], set()
             bodies = msgspec.json.decode(message.body, type=list[msgspec.Raw])
             for event, body, is_urgent in zip(events, bodies, find_urgent(events), strict=True):
                 if is_urgent and event.entity_id not in blocked:
-                    urgent.append(body)
-                    # A ``regroup`` has no facts to overwrite. A growing group sends one every second, and the
+                    if event.resource is None:
+                        of_hosts.append(body)
+                    else:
+                        of_services.append(body)
+                    # A ``regroup`` has no facts to overwrite. A growing group sends one after another, and the
                     # messages that waited for their acknowledgement would use up the prefetch count.
                     if type(event) is not Regroup:
                         urgent_entities.add(event.entity_id)
@@ -75,12 +100,10 @@ class ReadAhead:
                     blocked.add(event.entity_id)
             # Until ``remove`` is called, the urgent events are still in the message.
             self._entities[message] = {event.entity_id for event in events}
-            if urgent:
-                part = copy(message)
-                part.body = msgspec.json.encode(urgent)
+            if of_hosts or of_services:
                 rest_body = msgspec.json.encode(rest) if rest else b""
-                splits.append(SplitMessage(message, urgent=part, urgent_entities=urgent_entities, rest=rest_body))
-                urgent_count += len(urgent)
+                splits.append(SplitMessage(message, of_hosts, of_services, urgent_entities, rest=rest_body))
+                urgent_count += len(of_hosts) + len(of_services)
         return splits
 
     def remove(self, processed: Sequence[SplitMessage]) -> list[Delivery]:

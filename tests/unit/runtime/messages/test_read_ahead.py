@@ -3,7 +3,7 @@
 import msgspec
 
 from canopsis.core.decoding.envelope import decode_batch
-from canopsis.runtime.messages.read_ahead import ReadAhead
+from canopsis.runtime.messages.read_ahead import ReadAhead, build_urgent_batches
 from tests.support.logged import made
 from tests.unit.runtime.runtime_fakes import delivery
 
@@ -27,13 +27,19 @@ def pass_storm(read_ahead, waiting):
     splits = read_ahead.split(waiting, find_urgent)
     for emptied in read_ahead.remove(splits):
         waiting.remove(emptied)
-    return ids(split.urgent for split in splits)
+    return ids(message for batch in build_urgent_batches(splits) for message in batch)
 
 
 def test_urgent_events_leave_their_messages_and_the_others_keep_their_order():
     waiting = [message("a1", "x1-urgent", "b1"), message("y1-urgent"), message("c1")]
     assert pass_storm(ReadAhead(), waiting) == ["x1-urgent", "y1-urgent"]
     assert ids(waiting) == ["a1", "b1", "c1"]
+
+
+def test_the_urgent_events_of_hosts_are_processed_before_those_of_services():
+    events = [made("s1-urgent", 1e9, component="a", resource="disk"), made("h1-urgent", 1e9, component="a")]
+    splits = ReadAhead().split([delivery("queue", msgspec.json.encode([event])) for event in events], find_urgent)
+    assert [ids(batch) for batch in build_urgent_batches(splits)] == [["h1-urgent"], ["s1-urgent"]]
 
 
 def test_an_urgent_event_waits_until_the_earlier_events_of_its_entity_are_processed():
