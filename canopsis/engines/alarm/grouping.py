@@ -168,7 +168,7 @@ class AlarmGrouper:
             elif retry.sent == stored:
                 retry = _RegroupRetry(min(retry.outdated_at, now))
             elif name in changed and wanted.followers and retry.sent and retry.sent.followers:
-                # Send a group's new size only after the last one is stored. A slow worker would otherwise get more work.
+                # Send a group's new size only after the last one is stored, or a slower worker would get more work.
                 retry = replace(retry, outdated_at=min(retry.outdated_at, now))
             elif name in changed:
                 retry = _RegroupRetry(now if name in read else retry.since)
