@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from canopsis.engines.chain import default_chain
+from canopsis.runtime.messages.intake import PARTITION_PREFETCH
 from canopsis.runtime.messages.poison_messages import SUSPECT_REDELIVERIES
 from canopsis.store import alarms, migrations
 from canopsis.store.backup import dump, load
@@ -78,7 +79,7 @@ def test_a_worker_that_is_killed_in_a_backlog_applies_each_event_once(site):
 def read_without_acknowledging(site, event_id):
     """Receive the worker's messages up to an event, and return them to the broker as a failing worker does."""
     with closing(connect(site.broker.settings(), "failing worker")) as connection:
-        consumer = Consumer(connection)
+        consumer = Consumer(connection, PARTITION_PREFETCH)
         for partition in range(site.chain.settings.partitions):
             consumer.add(queue_name("event_filter", partition))
         eventually(lambda: any(event_id.encode() in message.body for message in consumer.gather()), 120)
