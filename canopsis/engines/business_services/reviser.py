@@ -37,8 +37,14 @@ MIN_REPLAYS, REPLAY_SECONDS = 20, 1.0
 A shorter limit does not help: a postponed replay covers more changes, and has to rewrite what was stored meanwhile.
 """
 
+LARGE_PASS = 2000
+"""During a worker's backlog, a pass that has replayed this many members is followed by a pause.
+
+Smaller passes do not pause, because an edit during the pause turns the correction into a proposal.
+"""
+
 MAX_POSTPONED_CHANGES, MAX_POSTPONED_SECONDS = 10_000, 60.0
-"""While a worker has a backlog, replays wait for this many late changes or seconds. The journal keeps far more."""
+"""The pause ends after this many late changes or seconds. The journal keeps far more changes."""
 
 MAX_PROPOSALS = 1000
 
@@ -53,7 +59,7 @@ class Reviser:
         self.pending = dict(pending)
         self._tracker, self._graph, self._journal = tracker, tracker.graph, tracker.evidence.journal
         self._failed = failed
-        self._late_changes = 0
+        self._late_changes = self._replayed_members = 0
         self._pass_began = -inf
         self._left_in_pass: set[str] = set()
         """A pass revises the business services that were pending when it began. It can take several runs."""
@@ -77,17 +83,19 @@ class Reviser:
         The graph must be settled. Nearly every event is a little late, so most need no replay and are only checked.
         """
         if not self._left_in_pass:
-            if self.pending and self._should_wait(ctx):
+            if not self.pending or self._should_wait(ctx):
                 return []
-            self._left_in_pass, self._pass_began, self._late_changes = set(self.pending), ctx.now, 0
-        writes = self._revise_pending(recorder, ctx) if self.pending else []
+            self._left_in_pass, self._pass_began = set(self.pending), ctx.now
+            self._late_changes = self._replayed_members = 0
+        writes = self._revise_pending(recorder, ctx)
         self._left_in_pass.intersection_update(self.pending)
         return writes
 
     def _should_wait(self, ctx: Context) -> bool:
         """During a backlog, each run has more late events of the same period, and would repeat the last replay."""
         has_time = 0 <= ctx.now - self._pass_began < MAX_POSTPONED_SECONDS
-        return has_time and self._late_changes < MAX_POSTPONED_CHANGES and ctx.ask(leases.is_behind)
+        has_room = self._late_changes < MAX_POSTPONED_CHANGES
+        return self._replayed_members >= LARGE_PASS and has_time and has_room and ctx.ask(leases.is_behind)
 
     def _revise_pending(self, recorder: Recorder, ctx: Context) -> list[Operation]:
         starts = {
@@ -111,6 +119,7 @@ class Reviser:
             del self.pending[node.definition.id]
             item = f"late events of business service {node.definition.id}"
             changed = changes.members_of(node, starts[revision.start])
+            self._replayed_members += len(changed)
             writes += (
                 self._failed.attempt(item, self._revise, node, revision, changed, recorder=recorder, ctx=ctx) or ()
             )

@@ -165,18 +165,22 @@ def test_late_events_count_at_their_own_times(shop):
 
 
 @pytest.mark.parametrize("ends_with", ["the backlog", "a minute", "many changes"])
-def test_during_a_backlog_late_events_are_collected_before_they_are_replayed(shop, monkeypatch, ends_with):
+def test_during_a_backlog_late_events_are_collected_after_a_large_replay(shop, monkeypatch, ends_with):
     shop.wait(55)
     now = shop.now
     monkeypatch.setattr(leases, "is_behind", lambda _db: True)
+    small_replays = [(now - 50, now - 48), (now - 46, now - 44)]
+    for start, stop in small_replays:
+        send_late_outage(shop, start, stop)
+    monkeypatch.setattr(reviser, "LARGE_PASS", 1)
     send_late_outage(shop, now - 40, now - 10)
-    assert outages(shop) == []
+    assert outages(shop) == small_replays
     if ends_with == "the backlog":
-        monkeypatch.undo()
+        monkeypatch.setattr(leases, "is_behind", lambda _db: False)
     elif ends_with == "many changes":
         monkeypatch.setattr(reviser, "MAX_POSTPONED_CHANGES", 1)
     shop.run_for(60 if ends_with == "a minute" else 1)
-    assert outages(shop) == [(now - 40, now - 10)]
+    assert outages(shop) == [*small_replays, (now - 40, now - 10)]
 
 
 def test_a_late_failure_meets_the_past_states_of_other_members_after_a_restart(shop):
