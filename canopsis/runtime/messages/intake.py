@@ -41,6 +41,7 @@ PARTITION_MESSAGE_BYTES = 16 << 10
 """The target size of a message in a partition queue. With the prefetch count, it limits a worker's memory.
 
 Most messages that arrive during a storm are small, so many small ones let a worker read further than a few large ones.
+An event that is larger than this gets a message of its own.
 """
 
 
