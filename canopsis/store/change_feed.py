@@ -58,9 +58,6 @@ INDEXES = (
 
 MAX_BATCHES = 1000
 
-LIST_PENDING_AFTER = 2.0
-"""Once grouping is this many seconds behind, it lists the alarms whose group is about to change."""
-
 MAX_JOINING = 100_000
 
 _MEMBER_CHANGES = msgspec.msgpack.Decoder(list[MemberChange])

@@ -107,19 +107,17 @@ class AlarmGrouper:
         self._schedule_regroups(self._causes.settle(now), read, now)
         self._last_run = now
         done = changed.done
-        pending = self._list_pending(now)
+        pending = self._list_pending()
         if pending != self._stored_pending or done or reload_all:
             update = change_feed.pending_since_update(*pending) if pending else change_feed.pending_since_update(None)
             done = [update, *done]
             self._stored_pending = pending
         return self._events(overdue, now), {change_feed.COLLECTION: done} if done else {}
 
-    def _list_pending(self, now: float) -> change_feed.PendingRegroups | None:
+    def _list_pending(self) -> change_feed.PendingRegroups | None:
         if not self._retries:
             return None
         since = min(retry.since for retry in self._retries.values())
-        if now - since < change_feed.LIST_PENDING_AFTER:
-            return change_feed.PendingRegroups(since)
         others = sorted(self._without_cause(self._retries))
         return change_feed.PendingRegroups(since, joining=sorted(self._retries.keys() - others), others=others)
 

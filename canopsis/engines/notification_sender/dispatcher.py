@@ -138,7 +138,7 @@ class Dispatcher:
         rules = {rule.id: rule for rule in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)
         # Read this before the alarms, so that their grouping is at least this recent.
-        grouped_until, pending = _read_grouping_lag(now, ctx)
+        grouped_until, pending = _read_grouping_lag(ctx)
         regroups_since: dict[str, float] = {}
         if pending is not None:
             regroups_since = dict.fromkeys(pending.others or (), min(pending.since, grouped_until or inf))
@@ -195,11 +195,11 @@ class Dispatcher:
         return self._directory[1]
 
 
-def _read_grouping_lag(now: float, ctx: Context) -> tuple[float | None, change_feed.PendingRegroups | None]:
+def _read_grouping_lag(ctx: Context) -> tuple[float | None, change_feed.PendingRegroups | None]:
     """Return the time of the oldest change that may still regroup any alarm, and the alarms that are further behind."""
     grouped_until = ctx.ask(change_feed.grouped_until)
-    if grouped_until is None or now - grouped_until < change_feed.LIST_PENDING_AFTER:
-        return grouped_until, None
+    if grouped_until is None:
+        return None, None
     # Grouping lists an alarm before it deletes its change, so reading in the opposite order misses none.
     examined_until = ctx.ask(change_feed.grouped_until, with_pending_regroups=False)
     pending = ctx.ask(change_feed.find_pending_regroups)

@@ -576,6 +576,7 @@ def test_an_overdue_alarm_waits_for_a_cause_that_was_found_after_it_fell_due(sit
     site.now += 10
     site.checks(2, ["web"])
     write.apply(site.db, site.beats["alarm"](site.now, StoreContext(site.db, site.now)).write)
+    site.beat("dispatcher")
     assert "resource:web/http" not in run_without_applying_regroups(site, 20)
     assert "resource:web/http" in run_without_applying_regroups(site, 5)
 
