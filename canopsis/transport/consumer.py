@@ -108,7 +108,7 @@ class Consumer:
         return [self._ready.popleft() for _ in range(count)]
 
     def _interleave_queues(self) -> None:
-        """The broker delivers each queue in bursts. An event could wait behind many later ones of other queues."""
+        """Reorder the buffer to alternate between queues, because the broker delivers each queue in bursts."""
         positions = {queue: itertools.count() for queue in self._subscriptions}
         self._ready = deque(sorted(self._ready, key=lambda delivery: next(positions[delivery.queue])))
 

@@ -38,13 +38,13 @@ A shorter limit does not help: a postponed replay covers more changes, and has t
 """
 
 LARGE_PASS = 2000
-"""During a worker's backlog, a pass that has replayed this many members is followed by a pause.
+"""While a worker has a backlog, replays pause after the history of this many members has been replayed.
 
-Smaller passes do not pause, because an edit during the pause turns the correction into a proposal.
+Smaller replays do not pause: if a business service is edited during the pause, its history is no longer rewritten.
 """
 
 MAX_POSTPONED_CHANGES, MAX_POSTPONED_SECONDS = 10_000, 60.0
-"""The pause ends after this many late changes or seconds. The journal keeps far more changes."""
+"""Replays resume after this many late changes or seconds, long before the journal drops those changes."""
 
 MAX_PROPOSALS = 1000
 
@@ -62,7 +62,7 @@ class Reviser:
         self._late_changes = self._replayed_members = 0
         self._pass_began = -inf
         self._left_in_pass: set[str] = set()
-        """A pass revises the business services that were pending when it began. It can take several runs."""
+        """The business services that must still be revised before the next pause. That can take several runs."""
 
     def schedule(self, second: int, known_until: int) -> None:
         """Queue the business services that depend on a change from before ``second``."""
@@ -92,7 +92,7 @@ class Reviser:
         return writes
 
     def _should_wait(self, ctx: Context) -> bool:
-        """During a backlog, each run has more late events of the same period, and would repeat the last replay."""
+        """Return whether to postpone replays. In a backlog, more late events follow and would make us repeat them."""
         has_time = 0 <= ctx.now - self._pass_began < MAX_POSTPONED_SECONDS
         has_room = self._late_changes < MAX_POSTPONED_CHANGES
         return self._replayed_members >= LARGE_PASS and has_time and has_room and ctx.ask(leases.is_behind)

@@ -91,8 +91,8 @@ class ReadAhead:
                         of_hosts.append(body)
                     else:
                         of_services.append(body)
-                    # A ``regroup`` has no facts to overwrite. A growing group sends one after another, and the
-                    # messages that waited for their acknowledgement would use up the prefetch count.
+                    # A repeated ``regroup`` cannot overwrite a newer team or owner, so its message need not be
+                    # acknowledged in order. The many regroups of a storm would otherwise fill the prefetch count.
                     if type(event) is not Regroup:
                         urgent_entities.add(event.entity_id)
                 else:

@@ -63,7 +63,7 @@ def _decode(documents: Iterable[Document], only: set[str] | None = None) -> list
             followers = [follower for follower in stored if follower.alarm_id in alarm_ids]
             records.append(msgspec.convert(document | {"followers": followers}, CoveredFollowers))
         except (KeyError, TypeError, msgspec.DecodeError) as error:
-            # An error would stop the pages of the cause too. Each follower gets a new notice with its next change.
+            # Raising would stop the cause's pages too. A skipped follower gets a notice with its next change.
             _LOG.warning("record %s of %s is damaged and is skipped: %r", document["_id"], COLLECTION, error)
     return records
 

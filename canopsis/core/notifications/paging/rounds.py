@@ -268,7 +268,7 @@ class _Round:
         return openings
 
     def _load_coverage(self, new_followers: Iterable[AlarmChange], find_repairs: RepairFinder | None) -> CoverageCheck:
-        """Read what the pages about these followers' causes cover. A cause that is being repaired covers nothing."""
+        """Load the notices of these followers' causes, except for causes that a runbook is repairing."""
         cause_ids = {opening.follower.cause_id for opening in new_followers if opening.follower}
         causes = list(self._records.alarms(cause_ids)) if cause_ids else []
         repairs = find_repairs(causes, self._now) if find_repairs is not None else {}
