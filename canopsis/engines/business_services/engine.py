@@ -25,7 +25,7 @@ from canopsis.store import change_feed, entities, monitoring_gaps
 from canopsis.store.business_services import journal, proposals, states, sums
 from canopsis.store.business_services.states import Progress
 from canopsis.store.live_rules import LiveDeclared, LiveRules
-from canopsis.store.mongo.operations import Writes
+from canopsis.store.mongo.operations import Operation, Writes
 
 _SUBSCRIPTION_INTERVAL = 60.0
 
@@ -85,8 +85,15 @@ class _Evaluation:
         # Stored times never go back, even if this host's clock is behind that of the last instance.
         second = int(now) if last is None else max(int(now), last.last_run)
         pending_before = dict(self._reviser.pending)
-        edited = tracker.follow_edits(definitions, ctx)
-        done = tracker.follow(windows, second, ctx)
+        edited: set[str] = set()
+        done: list[Operation] = []
+        if not self._reviser.is_paused:
+            edited = tracker.follow_edits(definitions, ctx)
+            done = tracker.follow_entities(second, ctx)
+        elif tracker.has_waiting_edits(definitions, ctx):
+            # History from before an edit cannot be replayed exactly, so the edit waits for the postponed replays.
+            self._reviser.resume(now)
+        done += tracker.follow_states(windows, second, ctx)
         changed = tracker.graph.settle()
         self._reviser.schedule(second, chain.known_until)
         proposed = []

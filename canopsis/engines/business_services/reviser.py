@@ -38,10 +38,7 @@ A shorter limit does not help: a postponed replay covers more changes, and has t
 """
 
 LARGE_PASS = 2000
-"""While a worker has a backlog, replays pause after the history of this many members has been replayed.
-
-Smaller replays do not pause: if a business service is edited during the pause, its history is no longer rewritten.
-"""
+"""While a worker has a backlog, replays pause after the history of this many members has been replayed."""
 
 MAX_POSTPONED_CHANGES, MAX_POSTPONED_SECONDS = 10_000, 60.0
 """Replays resume after this many late changes or seconds, long before the journal drops those changes."""
@@ -53,10 +50,16 @@ MIN_UNCERTAIN_OUTAGE = 5
 
 
 class Reviser:
-    """Revises history after late events. ``pending`` is the queue of business services to check, by id."""
+    """Revises history after late events.
+
+    Attributes:
+        pending: The queue of business services to check, by id.
+        is_paused: Whether the last run postponed its replays because of a backlog.
+    """
 
     def __init__(self, tracker: MemberTracker, pending: Mapping[str, PendingRevision], failed: FailedItems) -> None:
         self.pending = dict(pending)
+        self.is_paused = False
         self._tracker, self._graph, self._journal = tracker, tracker.graph, tracker.evidence.journal
         self._failed = failed
         self._late_changes = self._replayed_members = 0
@@ -83,13 +86,19 @@ class Reviser:
         The graph must be settled. Nearly every event is a little late, so most need no replay and are only checked.
         """
         if not self._left_in_pass:
-            if not self.pending or self._should_wait(ctx):
+            self.is_paused = bool(self.pending) and self._should_wait(ctx)
+            if self.is_paused or not self.pending:
                 return []
-            self._left_in_pass, self._pass_began = set(self.pending), ctx.now
-            self._late_changes = self._replayed_members = 0
+            self.resume(ctx.now)
         writes = self._revise_pending(recorder, ctx)
         self._left_in_pass.intersection_update(self.pending)
         return writes
+
+    def resume(self, now: float) -> None:
+        """Start a pass over the pending business services, even during a backlog."""
+        self.is_paused = False
+        self._left_in_pass, self._pass_began = set(self.pending), now
+        self._late_changes = self._replayed_members = 0
 
     def _should_wait(self, ctx: Context) -> bool:
         """Return whether to postpone replays. In a backlog, more late events follow and would make us repeat them."""

@@ -52,7 +52,7 @@ _OWN_SOURCES = [connector_id(SOURCE["connector"], SOURCE["connector_name"])]
 class MemberTracker:
     """Keeps the members of business services, and their states, up to date in memory.
 
-    Call ``load_more`` until ``is_loaded``, and from then on ``follow``. Each method raises StoreError.
+    Call ``load_more`` until ``is_loaded``, and from then on the ``follow_…`` methods. Each method raises StoreError.
 
     Attributes:
         alarm_ids: The id of the alarm that decides the status of each member. It can be that of the member's host.
@@ -120,18 +120,19 @@ class MemberTracker:
         self._adopt(edit)
         return edit.graph.nodes.keys() | edit.deleted
 
-    def follow(self, windows: Windows, second: int, ctx: Context) -> list[Operation]:
-        """Update the business services from the change feed. Return the writes that delete the processed entries."""
-        now = ctx.now
-        is_reload_due = now >= self._reloads[0]
-        if is_reload_due:
-            self._reloads = [reload_at for reload_at in self._reloads if reload_at > now] or [now + RELOAD_INTERVAL]
+    def has_waiting_edits(self, definitions: Mapping[str, BusinessService], ctx: Context) -> bool:
+        """Return whether ``follow_edits`` or ``follow_entities`` has a change to apply."""
+        is_edited = definitions is not self._definitions or self._edit is not None
+        return is_edited or bool(self._to_compare) or bool(ctx.ask(self._read_changed_entities)[0])
+
+    def follow_entities(self, second: int, ctx: Context) -> list[Operation]:
+        """Add and remove members as entities change. Return the writes that delete the processed feed entries."""
         entity_ids, done = ctx.ask(self._read_changed_entities)
         if _ANY_ENTITY in entity_ids:
             self.is_loaded, self._loaded_until = False, ""
             # Loading all entities again does not show which members were deleted.
             entity_ids = list(self.graph.members)
-        if is_reload_due:
+        if ctx.now >= self._reloads[0]:
             entity_ids += self.evidence.unreadable
         entity_ids += islice(self._to_compare, COMPARISONS_PER_RUN)
         self._to_compare.difference_update(entity_ids)
@@ -139,15 +140,22 @@ class MemberTracker:
             self._update_entities(ctx.ask(members.by_ids, set(entity_ids), self._failed.attempt), second)
         while self._with_new_members:
             self._journal.mark_edited(self._with_new_members.pop(), second)
+        return done
 
+    def follow_states(self, windows: Windows, second: int, ctx: Context) -> list[Operation]:
+        """Update the states of the members. Return the writes that delete the processed feed entries."""
+        now = ctx.now
+        is_reload_due = now >= self._reloads[0]
+        if is_reload_due:
+            self._reloads = [reload_at for reload_at in self._reloads if reload_at > now] or [now + RELOAD_INTERVAL]
         self._follow_windows(windows, second, now)
-        affected, read = self.alarms.follow(second, ctx, reload=is_reload_due, windows_changed=self._windows_changed)
+        affected, done = self.alarms.follow(second, ctx, reload=is_reload_due, windows_changed=self._windows_changed)
         own_entities = self._node_of_entity.keys() & affected
         self._refresh((self.graph.members.keys() & affected) | own_entities)
         for entity_id in own_entities:
             node = self._node_of_entity[entity_id]
             self._set_marks(node, self._journal.status(("own", node.definition.id)), second)
-        return [*done, *read]
+        return done
 
     def take_updates(self) -> list[Operation]:
         """Return the next batch of writes that store, on each entity, the business services that contain it."""

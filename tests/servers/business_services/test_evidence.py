@@ -183,6 +183,26 @@ def test_during_a_backlog_late_events_are_collected_after_a_large_replay(shop, m
     assert outages(shop) == [*small_replays, (now - 40, now - 10)]
 
 
+@pytest.mark.parametrize("edited", ["definition", "entity"])
+def test_an_edit_during_a_backlog_does_not_lose_a_postponed_correction(shop, monkeypatch, edited):
+    shop.wait(55)
+    now = shop.now
+    monkeypatch.setattr(leases, "is_behind", lambda _db: True)
+    send_late_outage(shop, now - 50, now - 48)
+    monkeypatch.setattr(reviser, "LARGE_PASS", 1)
+    send_late_outage(shop, now - 40, now - 37)
+    assert outages(shop) == [(now - 50, now - 48)]
+    if edited == "definition":
+        shop.save("business-service", "web", **WEB | {"needs": 4})
+    else:
+        shop.send(*(shop.event(name, state=0, infos={"pool": "spare"}) for name in ("web1/http", "web2/http")))
+    for _ in range(2):
+        shop.wait(1)
+    assert shop.health("web")["state"] > 0
+    shop.run_for(60)
+    assert outages(shop)[:2] == [(now - 50, now - 48), (now - 40, now - 37)]
+
+
 def test_a_late_failure_meets_the_past_states_of_other_members_after_a_restart(shop):
     began = shop.now
     shop.report(2, "web1/http")
