@@ -4,7 +4,7 @@ import pytest
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Followers
-from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.alarms.change import WITH_CAUSE, Draft
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
@@ -139,3 +139,12 @@ def test_acknowledging_a_root_cause_again_updates_the_ack_time_but_a_resend_does
 
 def test_a_snooze_can_outlast_a_worse_state():
     assert after_states(marked("snooze", WARNING, keep_if_worse=True), CRITICAL).snooze is not None
+
+
+def test_an_extension_that_removes_a_mark_and_sets_it_back_changes_nothing():
+    alarm = marked("ack", WARNING)
+    draft = Draft(act(Ack, 2, "extension"), alarm, NOW + 2)
+    draft.set(ack=None)
+    draft.set(ack=alarm.ack)
+    change = draft.change()
+    assert (change.alarm, change.fields) == (alarm, set())

@@ -113,6 +113,12 @@ def test_a_host_matters_as_long_as_it_has_a_member(evidence):
     assert not evidence.matters("component:db")
 
 
+def test_the_sources_of_members_and_of_their_failed_hosts_are_all_watched(evidence):
+    evidence.add_member("resource:web/http", ("poller", "agent"))
+    evidence.host_sources[PING] = ("pinger",)
+    assert evidence.source_ids() == {"poller", "agent", "pinger"}
+
+
 def test_a_reported_failure_counts_where_nothing_else_is_known(evidence):
     for kind in ("quiet", "silent"):
         evidence.journal.append((kind, "poller"), ON, 1)

@@ -5,7 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core.entities.entity import EntityFacts, connector_id, entities_of, entity_id, id_of, partition_of
+from canopsis.core.entities.silence import loss_entity_of_source
 from canopsis.core.event_types.perf import Perf
+from canopsis.core.subject import names_in
+from canopsis.core.text import MAX_NAME
 from tests.support.core_samples import NOW, good, names
 
 
@@ -92,3 +95,13 @@ def test_entity_id_works_on_an_unnormalised_event():
     assert entity_id(event) == "resource:h/r"
     event = Perf(connector="Engine", connector_name="engine", component="h", timestamp=NOW)
     assert entity_id(event) == "component:h"
+
+
+def test_the_alarm_for_lost_failures_is_on_a_service_named_after_the_source():
+    assert loss_entity_of_source("connector:icinga/poller1") == "resource:poller1/icinga lost failures"
+
+
+def test_a_source_with_the_longest_name_can_still_have_an_alarm_for_lost_failures():
+    _, host, service = names_in(loss_entity_of_source(connector_id("x" * MAX_NAME, "poller1")))
+    assert good(component=host, resource=service).resource == service
+    assert service.endswith("x lost failures")

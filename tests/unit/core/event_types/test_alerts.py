@@ -5,9 +5,15 @@ import pytest
 from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alert_overflow import MAX_ALERTS
+from canopsis.core.alarms.alerts import firing_alerts
+from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.event_types.ack import Ack, AckRemove
+from canopsis.core.event_types.noevents import NoEvents
+from canopsis.core.event_types.resolve import Resolve
+from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
 from canopsis.core.lifecycle.timers import due_events
-from tests.support.core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
+from tests.support.core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, steps_of
 
 
 def alert(fingerprint, state, at, event_id, output="", **facts):
@@ -119,3 +125,101 @@ def test_an_alarm_with_too_many_merged_alerts_stops_growing_but_counts_them(monk
     monkeypatch.setattr(alert_overflow, limit, 1)
     alarm = alarm_after(*(alert(team, 2, 0, team, alert_team=team) for team in "abcdef"))
     assert [firing.count for firing in alarm.alerts] == [1, 1, 4]
+
+
+def test_merged_alerts_keep_the_fifty_newest_pod_names_and_a_rare_severity(monkeypatch):
+    monkeypatch.setattr(alert_overflow, "MAX_ALERTS", 1)
+    pods = [f"pod:{number}" for number in range(60)]
+    alarm = alarm_after(
+        alert("listed", 2, 0, "e1"),
+        alert("rare", 2, 1, "e2", tags=["severity:page"]),
+        *(alert(pod, 2, 2, pod, tags=[pod]) for pod in pods),
+    )
+    assert set(alarm.alerts[1].tags) == {"severity:page", *pods[-50:]}
+
+
+def test_alerts_stored_by_1_1_0_get_their_own_labels_as_tags_and_not_those_of_the_first_alert():
+    old = alarm_after(check(1, 0, "e1"))
+    old.alerts = [
+        Alert("a", 1, labels=("alertname=Slow", "severity=warning")),
+        Alert("b", 2, labels=("alertname=Full", "severity=critical")),
+    ]
+    old.alert_labels = ["alertname=Full", "alertname=Slow", "severity=critical", "severity=warning"]
+    old.tags, old.entity_tags = ["severity:warning", "enriched", "prod"], ["prod"]
+    assert [set(firing.tags) for firing in firing_alerts(old)] == [
+        {"severity:warning", "enriched"},
+        {"severity:critical", "enriched"},
+    ]
+
+
+def test_missing_events_do_not_remain_as_an_alert_when_the_source_sends_again():
+    silent = alarm_after(act(NoEvents, 0, "silent", state=2))
+    resumed = alarm_after(alert("a", 1, 10, "e1"), alarm=silent)
+    assert (resumed.state, [firing.fingerprint for firing in resumed.alerts]) == (1, ["a"])
+    assert alarm_after(alert("a", 0, 20, "e2"), alarm=resumed).state == 0
+
+
+def test_a_plain_check_does_not_inherit_the_labels_by_which_a_recovered_alert_was_silenced():
+    labels = {"alert_labels": {"alertname": "Slow"}}
+    recovered = alarm_after(alert("a", 2, 0, "e1", extra=labels), alert("a", 0, 5, "e2", extra=labels))
+    assert recovered.alert_labels == ["alertname=Slow"]
+    assert alarm_after(check(2, 10, "e3", "no ping"), alarm=recovered).alert_labels is None
+
+
+def keys_with_mark(alarm, kind):
+    return [firing.fingerprint for firing in firing_alerts(alarm) if firing.find_mark(kind)]
+
+
+@pytest.mark.parametrize(("action", "kind"), [(Ack, "ack"), (Snooze, "snooze")])
+def test_an_action_on_one_alert_covers_the_alarm_only_once_all_alerts_have_it(action, kind):
+    one = alarm_after(act(action, 10, "m1", alert_fingerprint="a"), alarm=BOTH)
+    assert (keys_with_mark(one, kind), getattr(one, kind)) == (["a"], None)
+    both = alarm_after(act(action, 20, "m2", alert_fingerprint="b"), alarm=one)
+    assert getattr(both, kind).author == "ann"
+
+
+@pytest.mark.parametrize("action", [Ack, AckRemove, Snooze, Resolve])
+def test_an_action_that_names_an_unknown_alert_changes_nothing(action):
+    alarm = alarm_after(act(Ack, 10, "ack", alert_fingerprint="a"), alarm=BOTH)
+    assert apply(act(action, 20, "m1", alert_fingerprint="typo", alarm_id=alarm.id), alarm) is None
+
+
+@pytest.mark.parametrize(("action", "key"), [(Ack, "a"), (AckRemove, "b")])
+def test_an_alert_is_not_acknowledged_or_unacknowledged_twice(action, key):
+    alarm = alarm_after(act(Ack, 10, "ack", alert_fingerprint="a"), alarm=BOTH)
+    assert apply(act(action, 20, "again", alert_fingerprint=key), alarm) is None
+
+
+def test_removing_the_ack_of_one_alert_makes_the_alarm_unhandled_and_keeps_the_other_acknowledged():
+    alarm = alarm_after(act(Ack, 10, "ack"), act(AckRemove, 20, "remove", "bob", alert_fingerprint="b"), alarm=BOTH)
+    assert (alarm.ack, keys_with_mark(alarm, "ack")) == (None, ["a"])
+    assert (alarm.steps[-1].type, alarm.steps[-1].author) == ("ackremove", "bob")
+
+
+def test_removing_the_ack_of_one_alert_does_not_turn_a_group_ack_into_one_that_outlasts_the_group():
+    inherited = alarm_after(act(Ack, 10, "ack", extra={WITH_CAUSE: True}), alarm=BOTH)
+    alarm = alarm_after(act(AckRemove, 20, "remove", alert_fingerprint="b"), alarm=inherited)
+    assert (alarm.ack, keys_with_mark(alarm, "ack")) == (None, [])
+
+
+@pytest.mark.parametrize(("keep_if_worse", "snoozed"), [(True, ["a", "b"]), (False, ["a"])])
+def test_the_snooze_of_an_alert_outlasts_a_worse_state_only_on_request(keep_if_worse, snoozed):
+    alarm = alarm_after(act(Snooze, 10, "s1", keep_if_worse=keep_if_worse), alert("b", 2, 20, "e3"), alarm=BOTH)
+    assert (keys_with_mark(alarm, "snooze"), alarm.snooze is not None) == (snoozed, keep_if_worse)
+
+
+@pytest.mark.parametrize("extra", [{}, {WITH_CAUSE: True}], ids=["own snooze", "snooze of its group"])
+def test_the_snooze_of_a_recovered_alert_does_not_mute_a_plain_check_that_fails_later(extra):
+    recovered = alarm_after(alert("a", 2, 0, "e1"), act(Snooze, 5, "s1", extra=extra), alert("a", 0, 10, "e2"))
+    assert recovered.snooze is not None
+    alarm = alarm_after(check(2, 20, "e3", "no ping"), alarm=recovered)
+    assert (alarm.state, alarm.snooze) == (2, None)
+    assert [step.message for step in alarm.steps if step.type == "unsnooze"] == ["A new alert fired: no ping"]
+
+
+def test_resolving_one_alert_by_hand_keeps_the_alarm_open_and_records_the_reason():
+    resolve = act(Resolve, 10, "r1", output="drained the queue", alert_fingerprint="a", alarm_id=BOTH.id)
+    alarm = alarm_after(resolve, alarm=BOTH)
+    assert (alarm.open, alarm.state, [firing.fingerprint for firing in alarm.alerts]) == (True, 1, ["b"])
+    comments = [(step.author, step.message) for step in alarm.steps if step.type == "comment"]
+    assert comments == [("ann", "drained the queue")]

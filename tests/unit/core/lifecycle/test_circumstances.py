@@ -266,3 +266,20 @@ def test_missing_events_are_muted_by_a_window_on_the_host_but_not_on_one_alert(p
     assert life.announced == []
     life.wait(600).do(NoEvents, state=2, since=NOW)
     assert (life.announced == []) is is_muted
+
+
+def test_deleting_the_last_window_ends_the_maintenance_of_a_single_alert():
+    life = Life([window(0, 9000, pattern={"tags": "severity:warning"})])
+    life.apply(check(2, 0, "", alert_fingerprint="full"))
+    life.apply(check(1, 0, "", alert_fingerprint="slow", tags=["severity:warning"]))
+    assert [alert.fingerprint for alert in life.alarm.alerts if alert.maintenance] == ["slow"]
+    life.rules = TimingRules()
+    assert [alert.maintenance for alert in life.wait(60).do(Wake).alarm.alerts] == [None, None]
+
+
+def test_an_alert_that_joins_waits_for_its_own_delay_without_postponing_the_first():
+    life = Life(delays=[{"problem_delay": 60}]).apply(check(2, 0, "", alert_fingerprint="first"))
+    life.wait(40).apply(check(2, 40, "", alert_fingerprint="second"))
+    assert [alert.pending_until for alert in life.alarm.alerts] == [NOW + 60, NOW + 100]
+    assert life.wait(19).announced == []
+    assert life.wait(1).announced == ["opened stateinc statusinc"]
