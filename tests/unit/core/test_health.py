@@ -283,3 +283,16 @@ def test_configuration_that_needs_an_engine_which_does_not_run_gives_a_warning()
     assert only_problem(instances=own_chain, kinds=kinds) == ("warning", "engine business_services", what)
     assert problems_with(instances=own_chain) == []
     assert only_problem(instances=own_chain[1:], kinds=kinds)[:2] == ("down", "process cleaner")
+
+
+def test_a_source_that_loses_failures_is_only_a_warning_with_advice():
+    lost = health.LostFailure("icinga/p1", "Failures are ignored as late.", "Correct the clock.")
+    [problem] = health.problems(replace(GOOD, lost=[lost]))
+    assert problem == Problem("warning", "source icinga/p1", lost.text, "Correct the clock; see: canopsis sources")
+
+
+def test_many_sources_that_lose_failures_are_summarised():
+    lost = [health.LostFailure(f"icinga/p{number}", "", "") for number in range(health.MAX_LISTED_SOURCES + 2)]
+    *listed, summary = problems_with(lost=lost)
+    assert len(listed) == health.MAX_LISTED_SOURCES
+    assert summary == ("warning", "sources", "2 more lose failures")

@@ -5,7 +5,7 @@ from base64 import urlsafe_b64decode
 
 import pytest
 
-from canopsis.core.push import check_endpoint
+from canopsis.core.push import check_endpoint, push_address, push_contact_id
 from canopsis.errors import InputError
 from canopsis.outbound.push import build_authorization, generate_site_key
 
@@ -37,3 +37,8 @@ def test_the_token_names_the_site_only_if_its_host_can_be_public(host):
     header = build_authorization(generate_site_key(), endpoint=APPLE, console_url=f"https://{host}:8443/console", now=0)
     claims = json.loads(urlsafe_b64decode(header.split(".")[1] + "=="))
     assert claims["sub"] == (f"https://{host}" if host.endswith(".com") else "https://example.org")
+
+
+def test_the_push_address_of_a_contact_leads_back_to_that_contact():
+    assert push_address("alice") == "push:alice"
+    assert push_contact_id("push:alice") == "alice"

@@ -5,8 +5,10 @@ import pytest
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import SOURCE_ALARM_AUTHOR
 from canopsis.core.events.slow_clocks import SlowClocks
+from canopsis.core.source_health import ignored_checks
 from canopsis.core.source_health.ignored_checks import IgnoredChecks
-from canopsis.core.source_health.observations import observe_dead_letter, observe_unprocessed
+from canopsis.core.source_health.observations import SourceSample, observe_dead_letter, observe_unprocessed
+from canopsis.core.source_health.report import describe_loss
 from canopsis.runtime.contract import encode
 
 
@@ -72,3 +74,37 @@ def test_the_alarm_of_a_source_does_not_delay_the_correction_of_its_clock():
     clocks.observe(check(timestamp=0), 3600)
     clocks.observe(check(timestamp=3660, author=SOURCE_ALARM_AUTHOR), 3660)
     assert clocks.observe(check(timestamp=120), 3720)
+
+
+def test_an_invalid_check_without_a_state_is_rejected_and_may_be_a_failure():
+    body = b'{"event_type": "check", "connector": "icinga", "connector_name": "p1.lan", "component": "db"}'
+    [observation] = observe_dead_letter(body, "state is missing", routing_key="", is_invalid=True)
+    assert (observation.outcome, observation.is_lost_failure) == ("rejected", True)
+
+
+def test_the_sample_of_a_late_check_shows_its_service_state_output_and_age():
+    late = check(resource="disk", source_type="resource", output="99 % full", timestamp=6400)
+    sample = IgnoredChecks().observe(late, "late", None, 10_000).to_sample(10_000)
+    assert sample.text == "db/disk critical: 99 % full"
+    assert sample.reason.startswith("It was 1h old on arrival")
+
+
+def test_many_redelivered_events_use_bounded_memory_and_a_reused_id_is_still_noticed(monkeypatch):
+    monkeypatch.setattr(ignored_checks, "_MAX_STREAKS", 10)
+    ignored = IgnoredChecks()
+    for number in range(25):
+        ignored.observe(check(event_id=str(number)), "repeated", None, 0)
+    assert len(ignored._streaks) <= 10
+
+    observations = [ignored.observe(check(event_id="reused"), "repeated", None, now) for now in (5, 10, 15)]
+    assert [observation.is_lost_failure for observation in observations] == [False, False, True]
+
+
+@pytest.mark.parametrize(
+    ("text", "quote"), [("db critical: full", ' For example: "db critical: full".'), ("", "")], ids=["text", "no text"]
+)
+def test_a_loss_names_the_source_quotes_the_failure_and_says_what_to_do(text, quote):
+    loss = describe_loss("connector:icinga/poller1", "late", SourceSample(0, text, "It was 1h old."))
+    assert loss.source == "icinga/poller1"
+    assert loss.text == f"Failures from icinga/poller1 are ignored as late.{quote} Reason: It was 1h old"
+    assert "Correct the clock" in loss.advice

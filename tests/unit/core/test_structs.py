@@ -10,6 +10,7 @@ import msgspec
 import pytest
 
 from canopsis.core.event_filter.rule import FilterRule
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.structs import choices, to_input_error
 from canopsis.errors import shorten
 
@@ -132,3 +133,12 @@ def test_an_unknown_field_is_named_as_it_was_written(name):
     error = to_input_error(caught.value, sent, FilterRule)
     assert (error.field, error.value) == (name, "'paris'")
     assert "pattern" in error.allowed
+
+
+def test_a_list_that_is_too_long_is_reported_with_its_length_and_the_limit():
+    document = {"id": "ops", "members": ["ann"] * 101}
+    with pytest.raises(msgspec.ValidationError) as caught:
+        msgspec.convert(document, Rota)
+    error = to_input_error(caught.value, document, Rota)
+    assert (error.field, error.allowed) == ("members", "at most 100")
+    assert "101 items" in str(error)

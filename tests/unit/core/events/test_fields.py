@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from canopsis.core.events import extra_fields, fields
 from canopsis.core.events.warnings import MAX_WARNING_LENGTH, MAX_WARNINGS, Warnings
-from canopsis.core.text import is_name, name_of, replace_surrogates
+from canopsis.core.text import is_name, name_of, replace_controls, replace_surrogates
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import NOW, any_texts, anything
 
@@ -380,3 +380,7 @@ def test_invalid_alert_end_is_dropped_with_a_warning():
     warnings = Warnings()
     assert fields.alert_ends("soon", warnings) is None
     assert "alert_ends" in warnings.texts()[0]
+
+
+def test_a_name_with_control_characters_is_repaired_without_joining_its_words():
+    assert name_of(replace_controls("Disk\tfull\non /var\x00")) == "Disk full on /var"

@@ -3,13 +3,17 @@
 from fractions import Fraction
 from math import inf
 
+import pytest
+
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import UNEXCUSED
+from canopsis.core.availability import Totals
 from canopsis.core.maintenance.availability import (
     AlarmHistory,
     MaintenancePeriod,
     StateDurations,
     intervals,
+    mark_gaps,
     measure,
     totals,
 )
@@ -61,3 +65,17 @@ def test_maintenance_that_counts_as_downtime_does_not_change_availability():
 def test_there_is_no_data_while_all_sources_are_silent():
     silences = [[Period(10, 50)], [Period(30, 70)]]
     assert measure(intervals(Period(0, 100), [], [], silences)) == StateDurations((80, 0, 0, 0), 0, 20)
+
+
+@pytest.mark.parametrize(
+    ("gaps", "down", "expected"),
+    [
+        pytest.param([], {1, 2}, Totals(up=80, down=20), id="no gap"),
+        pytest.param([Period(-10, 10), Period(90, 110)], {1, 2}, Totals(up=60, down=20, no_data=20), id="while OK"),
+        pytest.param([Period(30, 50)], {1, 2}, Totals(up=70, down=20, no_data=10), id="an outage begins in the gap"),
+        pytest.param([Period(30, 50)], {2}, Totals(up=80, no_data=20), id="a warning that counts as up"),
+    ],
+)
+def test_while_canopsis_is_down_there_is_no_uptime_but_a_known_outage_counts(gaps, down, expected):
+    timeline = intervals(Period(0, 100), [alarm(60, (40, "stateinc", 1))], [])
+    assert totals(mark_gaps(timeline, gaps, down), down) == expected

@@ -10,7 +10,7 @@ from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.core.runbooks import guards, transitions
 from canopsis.core.runbooks.automation import Arming, Automation
 from canopsis.core.runbooks.hold import find_hold
-from canopsis.core.runbooks.job import Job, SavedJob
+from canopsis.core.runbooks.job import Job, SavedJob, format_value
 from canopsis.core.runbooks.run import new_run
 from canopsis.core.runbooks.runbook import KIND, Runbook, RunbookStep
 from canopsis.core.runbooks.wording import describe_repair
@@ -279,3 +279,16 @@ def test_an_automatic_run_is_refused_when_only_other_alerts_than_its_own_are_lef
     alarm = with_failed_units(failed_unit("nginx"), failed_unit("cron"))
     assert refusal(planned(alarm), alarm) == ""
     assert "Its alert has ended" in refusal(planned(alarm), with_failed_units(failed_unit("cron")))
+
+
+def test_a_playbook_runs_for_a_plain_host_name():
+    assert planned(ALERT | {"component": "web-1.example.org"}, runner="ansible").state == "queued"
+
+
+def test_variables_keep_their_types_and_the_strings_in_a_list_are_templates():
+    variables = {"keep_days": 30, "reboot": False, "folders": ["/var/log", "/srv/{{ component }}"]}
+    assert planned(variables=variables).step.variables == variables | {"folders": ["/var/log", "/srv/web"]}
+
+
+def test_a_list_is_joined_by_commas_for_a_service_that_takes_only_texts():
+    assert format_value(["/var/log", 30, False]) == "/var/log,30,false"

@@ -124,3 +124,16 @@ def test_the_end_of_a_local_day_is_the_next_midnight():
     assert times.read("2026-12-28 24:00", "--until", datetime.min, datetime.min).isoformat() == "2026-12-29T00:00:00"
     rule = saved("delay-rule", problem_delay="1m", start=None, stop="2026-12-31 24:00", timezone="Europe/Paris")
     assert rule.stop.isoformat() == "2027-01-01T00:00:00+01:00"
+
+
+@pytest.mark.parametrize("seconds", [1795521600, 1795521600.0])
+@pytest.mark.parametrize("reader", ["rule", "body"])
+def test_a_time_can_be_sent_as_seconds_since_the_epoch(reader, seconds):
+    assert DATE_READERS[reader](seconds) == datetime(2026, 11, 24, 12, tzinfo=UTC)
+
+
+@pytest.mark.parametrize("number", [3600, 20261124, 1795521600000], ids=["duration", "date", "milliseconds"])
+@pytest.mark.parametrize("reader", ["rule", "body"])
+def test_a_number_that_is_unlikely_to_mean_seconds_since_the_epoch_is_rejected(reader, number):
+    with pytest.raises(InputError, match="stop"):
+        DATE_READERS[reader](number)

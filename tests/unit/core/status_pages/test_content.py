@@ -77,3 +77,21 @@ def test_the_banner_is_never_green_while_an_incident_is_open(measured, phase, ba
 def test_an_incident_published_today_colours_only_today(published):
     row = shop_row(update(published, shop="outage"))
     assert [day.condition for day in row.days[-2:]] == ["operational", "outage"]
+
+
+@pytest.mark.parametrize(
+    ("phases", "days"),
+    [
+        pytest.param("identified monitoring resolved", 2, id="resolved"),
+        pytest.param("identified resolved resolved", 1, id="reviewed later"),
+        pytest.param("identified resolved identified resolved", 3, id="reopened"),
+    ],
+)
+def test_an_incident_lasts_until_it_is_resolved_for_good(phases, days):
+    [incident] = incidents(*(update(day, phase) for day, phase in enumerate(phases.split(), start=1)))
+    assert incident.duration == days * DAY
+
+
+@pytest.mark.parametrize(("days", "since"), [(DAYS[2:], date(1970, 1, 3)), (DAYS, None), ([], None)])
+def test_only_a_service_with_a_shorter_history_says_since_when_it_is_measured(days, since):
+    assert shop_row(days=days).measured_since == since

@@ -1,8 +1,11 @@
+import pytest
 from msgspec import structs
 
+from canopsis.core.alarms.muting import OPENED
+from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.watchdog.findings import API_KEY, SITE, host_key
 from canopsis.core.watchdog.messages import outage_message, sample_message
-from canopsis.core.watchdog.outages import Outage
+from canopsis.core.watchdog.outages import DOWNTIME, Outage
 
 DOWN = Outage(key=SITE, began_at=1000.0, details=["mongodb does not answer"])
 
@@ -38,3 +41,23 @@ def test_a_rejected_key_is_a_warning_about_the_watchdog():
 
 def test_a_test_message_says_that_nothing_is_wrong():
     assert "nothing is wrong" in sample_message(host="mon1", destination="pager", now=0.0).alert["output"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "subject"),
+    [
+        ({"key": DOWNTIME}, "Canopsis was down on mon1 for 10m"),
+        ({"missed_beginning": {"pager"}}, "Canopsis was down (seen from mon1) for 10m"),
+    ],
+)
+def test_an_outage_that_a_recipient_missed_is_one_message_with_its_duration(fields, subject):
+    message = message_about(structs.replace(DOWN, has_ended=True, recovered_at=1600.0, **fields), now=2000.0)
+    assert message.subject == subject
+    assert "mongodb does not answer" in message.alert["output"]
+    # A pager ignores the end of an incident that was never opened.
+    assert (message.happened, message.context.past.seconds) == ((OPENED, RESOLVED), 600)
+
+
+def test_a_recipient_of_the_beginning_gets_the_recovery_although_another_missed_it():
+    outage = structs.replace(DOWN, has_ended=True, recovered_at=1600.0, missed_beginning={"mail"})
+    assert message_about(outage, now=2000.0).subject == "Resolved: Canopsis works again"
