@@ -1,4 +1,4 @@
-"""Stores the uptime that a device reported in its latest problem trap about an entity, to recognise a restart."""
+"""Stores the uptime that a device reported in its latest problem trap about an alert, to recognise a restart."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.api.keyed_alerts.alerts import store_alerts
 from canopsis.api.keyed_alerts.zabbix_routes import store_polled
-from canopsis.core.mappers.rule import KIND
+from canopsis.core.mappers.rule import KIND, RawEvent
 from canopsis.core.rules import table
 from canopsis.errors import InputError, bounded
 from canopsis.formats.snmp.conversion import NAMES_TABLE, numbered_values
@@ -140,18 +140,27 @@ def _mark_restarts(call: Call, outputs: Sequence[RuleOutput], origins: Sequence[
     for output, message in zip(outputs, origins, strict=True):
         event, uptime = output.found, restarts.uptime_of(message) if message["kind"] == "snmp" else None
         if uptime is not None and isinstance(event, dict) and restarts.is_failure(event):
-            names = ascii((call.user, message.get("host"), event.get("component"), event.get("resource")))
-            problems.append((blake2b(names.encode(), digest_size=16).hexdigest(), event, message, uptime))
+            problems.append((_uptime_keys(call.user, message, event), event, message, uptime))
     if not problems:
         return {}
 
-    stored = call.ask(trap_uptimes.get_all, {key for key, *_ in problems})
+    stored = call.ask(trap_uptimes.get_all, {key for keys, *_ in problems for key in keys})
     latest = {key: Uptime(*values) for key, values in stored.items()}
-    for key, event, trap, uptime in problems:
-        if key in latest and restarts.has_restarted(trap, latest[key], uptime):
+    updated = {}
+    for (alert_key, entity_key), event, trap, uptime in problems:
+        # 1.1.0 stored one uptime for all alerts of an entity.
+        previous = latest.get(alert_key) or latest.get(entity_key)
+        if previous is not None and restarts.has_restarted(trap, previous, uptime):
             event["alert_new"] = True
-        latest[key] = uptime
-    return latest
+        latest[alert_key] = updated[alert_key] = uptime
+    return updated
+
+
+def _uptime_keys(user: str, trap: Message, event: RawEvent) -> list[str]:
+    """Return the keys of the stored uptimes of a trap's alert and of its entity. Without a fingerprint, both agree."""
+    entity = (user, trap.get("host"), event.get("component"), event.get("resource"))
+    alert = (*entity, event["alert_fingerprint"]) if event.get("alert_fingerprint") else entity
+    return [blake2b(ascii(names).encode(), digest_size=16).hexdigest() for names in (alert, entity)]
 
 
 def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:

@@ -540,9 +540,9 @@ def test_unmatched_messages_beyond_the_pattern_limit_are_counted_together(site, 
 LINK_DOWN, LINK_UP = "1.3.6.1.6.3.1.1.5.3", "1.3.6.1.6.3.1.1.5.4"
 
 
-def send_trap(site, oid, uptime_seconds):
+def send_trap(site, oid, uptime_seconds, port_oid="1.3.6.1.2.1.2.2.1.1.7"):
     trap = {"kind": "snmp", "id": str(int(site.now)), "received": site.now, "host": "sw1", "oid": oid}
-    trap |= {"uptime": uptime_seconds * 100, "varbinds": [{"oid": "1.3.6.1.2.1.2.2.1.1.7", "value": 7}]}
+    trap |= {"uptime": uptime_seconds * 100, "varbinds": [{"oid": port_oid, "value": 7}]}
     return site.request("/api/v1/sources/gateway/gw1", json=[trap]).status_code
 
 
@@ -555,6 +555,15 @@ def test_a_trap_is_a_new_alert_after_each_restart_and_its_clearing_trap_ends_the
     site.wait(10)
     send_trap(site, LINK_UP, 71)
     assert (counts, site.states()) == ([0, 0, 1, 2], {"sw1/interface 7": 0})
+
+
+def test_a_restart_makes_every_alert_of_a_service_new(site):
+    for uptime in (9000, 60):
+        site.wait(600)
+        for slot in (1, 2):
+            site.wait(1)
+            send_trap(site, LINK_DOWN, uptime + slot, port_oid=f"1.3.6.1.4.1.32473.1.{slot}.7")
+    assert [alert.get("occurrence", 0) for alert in site.alarm("sw1/interface 7")["alerts"]] == [1, 1]
 
 
 def test_a_restart_is_still_recognised_when_the_gateway_sends_the_trap_again(site):
