@@ -15,6 +15,7 @@ TESTS = (
     "tests/unit/api/auth/test_roles.py",
     "tests/unit/api/status/test_routes.py",
     "tests/unit/client/test_sending.py",
+    "tests/unit/paging_scenarios",
     "tests/unit/test_paging_guarantee.py",
     "tests/unit/test_personal_paging.py",
     "tests/unit/test_paging_simulator.py::test_days_that_once_broke_the_guarantee_keep_it",

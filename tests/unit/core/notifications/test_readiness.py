@@ -4,7 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from canopsis.core.notifications.readiness import ReadinessCheck
+from canopsis.core.notifications.messages.wording import format_time
+from canopsis.core.notifications.readiness import ReadinessCheck, ReadinessFinding
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.rule import KIND
@@ -103,3 +104,13 @@ TUESDAY_OFF = Absence(id="a", contact="ann", start=START + timedelta(days=1), st
 )
 def test_a_rule_is_reported_if_it_reaches_nobody_at_some_time_within_its_hours(rule, gaps):
     assert find_rule_gaps(**rule) == gaps
+
+
+@pytest.mark.parametrize(
+    ("fields", "for_team", "later"),
+    [({}, "", ""), ({"team": "Databases", "later_gaps": 1}, " for the team Databases", ", and 1 more time")],
+)
+def test_the_gap_of_a_rule_names_the_rule_and_the_team_and_counts_later_gaps(fields, for_team, later):
+    problem = ReadinessFinding("days", "gap", start=NOW, stop=NOW + DAY, rule="critical", **fields).as_problem()
+    period = f"from {format_time(NOW, None)} to {format_time(NOW + DAY, None)}"
+    assert problem.text().startswith(f"rule critical: reaches nobody{for_team} {period}{later}; ")

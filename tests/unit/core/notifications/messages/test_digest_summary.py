@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import json
 
+import msgspec
+
 from canopsis.core.notifications.messages import webhook_subjects
+from canopsis.core.notifications.messages.context import MessageContext, PastProblem
+from canopsis.core.notifications.messages.digest_summary import find_acknowledgeable
 from canopsis.core.notifications.messages.message import DigestItem
 from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.notifiers.texts import severity_of
@@ -94,3 +98,20 @@ def test_a_shift_handover_digest_counts_open_alarms_unless_all_have_resolved():
 
 def test_a_digest_of_an_older_release_keeps_its_stored_subject_for_webhooks():
     assert webhook_subjects.digest_subject([DigestItem("n1", "a", "[critical] a: opened", ("opened",))]) is None
+
+
+def test_the_link_of_a_digest_skips_alarms_that_are_handled_or_not_listed():
+    taken = alarm("db01", "disk", "ack", ack={"author": "Ann"})
+    words = [first + second for first in "abcde" for second in "abcde"]
+    digest = build_digest([taken, *(alarm(word, "disk", output=f"bad{word}") for word in words)])
+    *unhandled_lines, taken_line = digest.content.items
+    assert taken_line.startswith("Ann acknowledged")
+    assert digest.content.list_footer == "Not listed: 6 critical"
+    listed_hosts = [line.split()[1] for line in unhandled_lines]
+    assert [listed.host for listed in find_acknowledgeable(digest.folded)] == listed_hosts
+
+
+def test_a_digest_of_past_problems_does_not_read_as_a_current_outage():
+    context = msgspec.to_builtins(MessageContext(occasion="problem", past=PastProblem(2, 1200)))
+    digest = build_digest([alarm(host, "disk", "opened", "resolve", state=0, context=context) for host in "ab"])
+    assert digest.subject == "2 problems ended before anybody was notified"

@@ -6,7 +6,7 @@ import json
 from dataclasses import replace
 from datetime import UTC
 
-from canopsis.core.alarms.alarm import AlertMark, AlertOverflow, Step
+from canopsis.core.alarms.alarm import AlertMark, AlertOverflow, Maintenance, Step
 from canopsis.core.notifications.messages.context import MessageContext, PastProblem
 from canopsis.core.notifications.messages.digest_summary import DigestItem, summarize_alarm
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
@@ -82,3 +82,19 @@ def test_an_alert_that_ended_before_its_page_is_named_as_ended():
 def test_an_alarm_that_a_person_resolved_is_not_said_to_have_recovered():
     alarm = critical_alarm(state=0, open=False, steps=[Step("resolve", BEGAN, "ann", "disk replaced", 2, "")])
     assert render(alarm, ("statedec", "resolve")).content.reason == 'ann resolved the alarm: "disk replaced"'
+
+
+def test_merged_alerts_show_only_the_labels_that_all_of_them_have():
+    overflow = AlertOverflow(("a", "b"), common_tags=(), common_labels=("job=node",))
+    message = page_for(critical_alert("pods", labels=("job=node", "pod=a", "pod=b"), overflow=overflow))
+    assert "job=node" in message.text
+    assert "pod=" not in message.text
+
+
+def test_a_page_says_which_of_its_alerts_is_in_maintenance():
+    window = Maintenance("work", "maintenance", "", "bob", BEGAN + 600)
+    message = page_for(critical_alert("disk", maintenance=window), critical_alert("lag"))
+    assert message.content.items == (
+        "CRITICAL lag fails (since Mon 2 Jan 08:00 UTC)",
+        "CRITICAL disk fails (since Mon 2 Jan 08:00 UTC; in maintenance)",
+    )

@@ -11,6 +11,7 @@ from canopsis.core.lifecycle.alert import alert_body
 from canopsis.core.lifecycle.circumstances import AlarmContext, TimingRules
 from canopsis.core.lifecycle.timers import due_events
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.notifications.paging import alert_clock
 from canopsis.core.notifications.paging.routing import is_relevant, route_change
 from canopsis.core.notifications.why.problem_state import derive_problem_state
 from canopsis.core.rules.rule_set import build_rule_set
@@ -43,11 +44,14 @@ class Site:
     def act(self, action, **fields):
         self._send({"event_type": action, "author": "ann", "alarm_id": self.alarm.id} | fields)
 
+    def apply_timers(self):
+        for timer in due_events(self.alarm, RULES, self.desk.now) if self.alarm.open else ():
+            self._apply(timer)
+
     def pages(self, seconds=10):
         desk, pages = self.desk, []
         for _ in range(seconds // 5):
-            for timer in due_events(self.alarm, RULES, desk.now) if self.alarm.open else ():
-                self._apply(timer)
+            self.apply_timers()
             changes, self.feed, desk.messages = self.feed, [], []
             desk.round(*changes)
             for message in (message for message in desk.messages if message.is_page):
@@ -451,3 +455,67 @@ def test_a_snooze_covers_the_return_of_its_alert_although_another_has_fired_mean
     site.fire(key)
     assert site.pages(20 * MINUTE) == []
     assert len(site.pages(5 * MINUTE)) == 1
+
+
+def test_changes_that_arrive_after_the_sender_has_read_their_alarm_do_not_page_again():
+    site = paged_site()
+    site.fire("a", 0)
+    site.desk.now += 10
+    site.fire("b")
+    late_changes, site.feed = site.feed, []
+    site.desk.now += 10
+    site.desk.round(woken=[site.alarm.id])
+    assert site.pages() == [("pager", "b")]
+    site.feed = late_changes
+    assert site.pages(10 * MINUTE) == []
+
+
+def test_ended_alerts_beyond_the_limit_are_still_counted_in_the_report_to_their_team(monkeypatch):
+    monkeypatch.setattr(alert_clock, "MAX_ENDED_ALERTS", 2)
+    site = paged_site(*BY_TEAM, team="ann")
+    teams = {"b": "web", "c": "web", "d": "web", "e": "ann", "f": "ann"}
+    for key, team in teams.items():
+        site.fire(key, team=team)
+    site.desk.now += MINUTE
+    for key in teams:
+        site.fire(key, 0)
+    pages = {destination: texts for destination, *texts in site.pages(10 * MINUTE)}
+    assert "b (+2)" in pages[WEB]
+    assert {"e", "f"} <= set(pages[ANN])
+
+
+def test_the_one_page_after_another_teams_acknowledgement_waits_for_the_hours_of_its_rule():
+    of_ann, of_web = BY_TAG
+    site = paged_site(of_ann, of_web | {"start": "2030-01-07T09:10:00Z"}, team="ann")
+    site.fire("b", team="web")
+    site.act("ack")
+    assert site.pages(7 * MINUTE) == []
+    assert site.pages(MINUTE) == [(WEB, "b")]
+
+
+def test_a_rule_for_worse_states_pages_for_its_first_alert_although_the_alarm_was_critical_already():
+    site = Site(rule(pattern={"tags": "team:web"}, on=["stateinc"]))
+    site.fire("a", team="ann")
+    assert site.pages() == []
+    site.fire("b", team="web")
+    assert site.pages() == [("pager", "b")]
+
+
+def test_a_rule_with_a_notifier_does_not_send_its_first_alert_outside_its_hours():
+    site = Site({"id": "feed", "pattern": {"tags": "team:web"}, "notifier": "log", "start": "2030-01-08T09:00:00Z"})
+    site.fire("a", team="ann")
+    site.fire("b", team="web")
+    assert site.direct == []
+
+
+def test_the_report_of_a_past_problem_does_not_stand_in_for_the_page_of_another_rule():
+    of_ann, of_web = BY_TAG
+    of_c = rule("c", pattern={"output": "c"}, to=["contact:web"])
+    site = paged_site(of_ann, of_web | {"start": "2030-01-07T09:15:00Z"}, of_c, team="ann")
+    site.fire("b", team="web")
+    site.act("ack")
+    site.fire("c")
+    site.desk.now += 2 * MINUTE
+    site.fire("c", 0)
+    assert site.pages(10 * MINUTE) == [(WEB, "c")]
+    assert site.pages(MINUTE) == [(WEB, "b")]

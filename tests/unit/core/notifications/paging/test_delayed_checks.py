@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.unit.core.notifications.paging.test_alert_paging import Site
+from tests.unit.core.notifications.paging.test_alert_paging import ANY_STATE, Site
 from tests.unit.core.notifications.paging.test_pipeline import HOUR, MINUTE, rule
 
 pytestmark = pytest.mark.parametrize("key", ["", "disk"], ids=["plain check", "keyed alert"])
@@ -55,3 +55,29 @@ def test_an_old_failure_waits_a_limited_time_for_its_recovery_in_the_backlog(key
     if recovers:
         site.fire(key, 0, timestamp=site.desk.now - 2 * MINUTE)
     assert reported_durations(site) == durations
+
+
+def test_a_past_problem_that_got_worse_is_measured_from_its_first_failure(key):
+    site = Site(rule(pattern=ANY_STATE, after="15m"))
+    for state, age in ((1, 21 * MINUTE), (2, 10 * MINUTE), (0, MINUTE)):
+        site.fire(key, state, timestamp=site.desk.now - age)
+    assert reported_durations(site) == [20 * MINUTE]
+
+
+def test_a_new_failure_after_a_short_one_in_the_backlog_waits_for_the_delay_and_pages(key):
+    site = Site(rule(after="1m"))
+    send_backlog(site, key, 900, 860, 0)
+    assert site.pages(MINUTE) == []
+    assert site.pages(5) == [("pager", key)]
+
+
+def test_a_past_problem_is_reported_although_the_sender_reads_the_resolved_alarm_before_its_recovery(key):
+    site = Site(rule(after="5m"))
+    send_backlog(site, key, 21 * MINUTE, MINUTE)
+    site.desk.now += MINUTE
+    site.apply_timers()
+    assert not site.alarm.open
+    failure, *site.feed = site.feed
+    site.desk.round(failure)
+    assert [page.context.past.seconds for page in site.desk.messages] == [20 * MINUTE]
+    assert reported_durations(site) == []

@@ -83,3 +83,11 @@ def test_a_page_without_an_alarm_reads_as_a_request_for_help(host, title):
     request_as_ann(desk, "page", "room")
     message = DEFAULT_RULE.message("m", desk.messages[0].alert(desk.alarms["a"], desk.now))
     assert message.subject == f"CRITICAL {title} (paged by ann): Stuck"
+
+
+def test_escalating_does_not_cancel_the_second_on_call_of_an_earlier_page_to_a_team():
+    desk = Desk(teams={"net": Team(id="net", members=["ann", "bob"], rota="ops")})
+    desk.open()
+    request_as_ann(desk, "page", "team:net")
+    assert request_as_ann(desk, "escalate", "boss") == ["a opened > boss"]
+    assert desk.wait(5 * MINUTE) == ["a opened > bob@example.org"]

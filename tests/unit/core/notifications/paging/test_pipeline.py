@@ -29,6 +29,7 @@ from canopsis.core.notifications.messages.context import FROM_MESSAGE, MessageCo
 from canopsis.core.notifications.messages.message import DigestItem, Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.core.notifications.paging.changes import AlarmChange
+from canopsis.core.notifications.paging.covered_followers import CoverageCheck
 from canopsis.core.notifications.paging.holds import explain_silence
 from canopsis.core.notifications.paging.legacy_notices import convert_notice, is_legacy
 from canopsis.core.notifications.paging.notice import (
@@ -197,6 +198,9 @@ class Desk:
             grouped_until=self.grouped_until,
             **self.round_options,
         )
+        covered = [record.build_notice(follower) for record in result.covered for follower in record.followers]
+        assert not any(notice.id in result.notices for notice in covered), "a follower would be stored twice"
+        result.notices |= {notice.id: notice for notice in covered}
         self.records.encoded |= {name: msgspec.json.encode(notice) for name, notice in result.notices.items()}
         self.records.destination_of |= {message.id: message.destination for message in result.messages}
         self._marks |= result.marks
@@ -1026,6 +1030,69 @@ def test_the_next_step_follows_at_once_if_no_channel_of_a_person_can_be_used():
     without_phone = Contact(id="ann", to=["sms"], channels=[Channel(to="sms")])
     desk = Desk(rule(after=0, to=["contact:ann"], **TO_BOSS), contacts={"ann": without_phone}, phone_receivers={"sms"})
     assert desk.open() + desk.wait(1) == ["a escalation > boss"]
+
+
+def open_in_storm(desk: Desk, name: str, *, entity_id: str) -> AlarmChange:
+    """Open an alarm under the cause ``sw``, as a worker does in a storm. Return its change without running a round."""
+    times = dict.fromkeys(("created", "updated", "last_event"), desk.now)
+    desk.alarms[name] = structs.replace(
+        desk.alarms["sw"], id=name, entity_id=entity_id, component=entity_id, **times, **following(since=desk.now)
+    )
+    steps = [{"type": word, "t": desk.now} for word in ("stateinc", "join")]
+    alert = snapshot_alert(desk.alarms[name]) | {"kind": "opened", "event_id": name, "steps": steps}
+    event = normalise(SOURCE | {"event_id": name, "state": 2}, desk.now)
+    change = route_change(event, alert, desk.rules, notified_by=(), now=desk.now).change
+    assert change.follower is not None
+    return change
+
+
+@pytest.mark.parametrize(
+    ("pattern", "sent"), [({"state": {"$gte": 2}}, ["sw escalation > boss"]), ({"component": "sw"}, [])]
+)
+def test_a_new_follower_escalates_only_if_it_still_matches_a_rule_that_was_just_saved(pattern, sent):
+    desk = Desk(rule(after=0, **TO_BOSS))
+    desk.open("sw")
+    opening = open_in_storm(desk, "a", entity_id="a")
+    desk.use(rule(after=0, pattern=pattern, **TO_BOSS))
+    desk.round(woken=["sw"])
+    desk.now += 1
+    assert desk.round(opening) == []
+    desk.happen("statedec", "sw", state=0)
+    assert desk.wait(15 * MINUTE) == sent
+
+
+def test_a_problem_that_returns_as_a_follower_in_a_storm_escalates_on_time():
+    desk = Desk(rule(after=0, **TO_BOSS))
+    desk.open("first", entity_id="db")
+    desk.wait(10 * MINUTE)
+    desk.end("first")
+    desk.open("sw")
+    desk.wait(MINUTE)
+    opening = open_in_storm(desk, "second", entity_id="db")
+    desk.now += 1
+    assert desk.round(opening) + desk.wait(4 * MINUTE - 2) == []
+    assert desk.wait(1) == ["sw escalation > boss"]
+
+
+def test_an_alarm_that_opens_without_a_cause_is_not_covered_by_the_page_about_another():
+    desk = Desk(rule(after=0))
+    desk.open("sw")
+    desk.open()
+    rules = {active.id: active for active in desk.rules.rules}
+    coverage = CoverageCheck([desk.notices["sw/r"]], rules=rules, directory=desk.directory, now=desk.now + 1)
+    assert not coverage.is_covered(desk.change)
+
+
+@pytest.mark.parametrize(("steps", "fallback"), [(TO_BOSS, []), ({}, ["boss"])], ids=["next step", "fallback"])
+def test_an_undelivered_page_escalates_under_a_cause_that_begins_after_the_hours(steps, fallback):
+    desk = Desk(rule(after=0, stop="2030-01-07T09:00:20Z", **steps), fallback=fallback)
+    desk.fail("pager", result=DeliveryResult.PENDING)
+    assert desk.open() == ["a opened > pager"]
+    desk.wait(30)
+    desk.open("sw")
+    assert desk.happen("join", **following(since=desk.now)) == ["sw opened > pager"]
+    desk.wait(3 * MINUTE)
+    assert [message.destination for message in desk.messages] == ["pager", "pager", "boss"]
 
 
 def upgraded(*rules: dict[str, Any], last_messages=None, **stored: Any) -> Desk:

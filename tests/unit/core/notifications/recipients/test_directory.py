@@ -50,3 +50,10 @@ def test_a_chat_does_not_count_beside_a_declared_pager_nor_the_log_beside_a_chat
     receivers = {name: Receiver(id=name, notifier=name, pager=name == "apprise") for name in to}
     directory = Directory.of({"receiver": receivers, "contact": {}, "rota": {}, "notification-settings": {}})
     assert set(directory.audience(to, (), 0).counting) == counting
+
+
+@pytest.mark.parametrize(
+    ("notifier", "fields", "limit"), [("teams", {}, 4), ("teams", {"per_minute": 20}, 20), ("slack", {}, 10)]
+)
+def test_a_teams_receiver_gets_four_messages_a_minute_unless_it_sets_its_own_limit(notifier, fields, limit):
+    assert Receiver(id="room", notifier=notifier, **fields).rate_limit == limit

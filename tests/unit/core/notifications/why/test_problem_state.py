@@ -16,7 +16,13 @@ from canopsis.core.notifications.paging.notice import (
     Recipient,
 )
 from canopsis.core.notifications.rule_targets import RuleTargets
-from canopsis.core.notifications.why.problem_state import ProblemState, derive_problem_state, withhold_cause
+from canopsis.core.notifications.why.problem_state import (
+    ProblemReader,
+    ProblemState,
+    derive_problem_state,
+    withhold_cause,
+)
+from tests.unit.core.notifications.paging.test_alert_paging import BY_TEAM, WEB, Site, paged_site
 from tests.unit.core.notifications.paging.test_pipeline import MONDAY, Desk, following, rule
 
 WINDOW = Maintenance("work", "maintenance", "", "bob", MONDAY + 600)
@@ -210,3 +216,65 @@ def test_a_chat_room_does_not_stand_in_for_the_pager_beside_it():
     desk.fail("pager")
     desk.open()
     assert summarise(desk, targets=RuleTargets(pagers={"pager"})) == ("not_notified", "unreached")
+
+
+def test_a_problem_is_paged_once_the_fallback_is_reached_in_place_of_a_failed_pager():
+    desk = Desk(rule(after=0), fallback=["ann@example.org"])
+    desk.fail("pager")
+    desk.open()
+    problem_state = derive(desk, targets=RuleTargets(pagers={"pager"}))
+    assert (problem_state.state, problem_state.reached) == ("paged", ("ann@example.org",))
+
+
+def list_alerts(site: Site) -> dict[str, tuple[str, str, tuple[str, ...]]]:
+    """Return the state, the reason and the paged recipients of each alert, by its text."""
+    notices = list(site.desk.notices.values())
+    reader = ProblemReader(None, notices, contact_names={"ann": "Ann"}, targets=RuleTargets())
+    return {
+        listed.alert.output: (listed.problem_state.state, listed.problem_state.reason, listed.paged)
+        for listed in reader.list_alerts(site.alarm)
+    }
+
+
+def test_a_delivery_to_a_feed_is_not_a_page():
+    site = Site({"id": "feed", "pattern": {"state": 2}, "notifier": "webhook"})
+    site.fire("")
+    site.pages()
+    assert summarise(site.desk, site.alarm.id, targets=RuleTargets(feeds={"feed"})) == ("not_notified", "feed")
+
+
+def test_an_alarm_takes_the_state_of_its_worst_off_alert_and_names_it():
+    site = paged_site()
+    site.fire("b")
+    site.pages()
+    site.fire("c")
+    assert site.pages() == []
+    problem_state = derive(site.desk, site.alarm.id)
+    assert (problem_state.state, problem_state.reason, problem_state.alert) == ("waiting", "joined", "c")
+
+
+def test_an_acknowledged_alert_still_lists_who_was_paged_for_it():
+    site = paged_site(*BY_TEAM, team="ann")
+    site.act("ack")
+    site.fire("b", team="web")
+    site.pages()
+    assert list_alerts(site) == {"a": ("muted", "acknowledged", ("Ann",)), "b": ("paged", "delivered", ("web",))}
+
+
+def test_a_message_from_before_an_alert_joined_is_not_a_page_for_that_alert():
+    site = Site({"id": "mail", "pattern": {"state": 2}, "notifier": "mail"})
+    site.fire("a")
+    site.pages()
+    site.fire("b")
+    site.pages()
+    assert site.direct == ["mail"]
+    assert list_alerts(site) == {"a": ("paged", "delivered", ()), "b": ("not_notified", "no_paging_rule", ())}
+
+
+def test_the_mark_nobody_notified_applies_only_to_the_alert_whose_page_failed():
+    site = paged_site(*BY_TEAM, team="ann")
+    site.desk.fail(WEB)
+    site.fire("b", team="web")
+    site.pages()
+    site.alarm.unnotified = UnnotifiedMark(site.desk.now, "r", site.desk.marks[site.alarm.id], site.alarm.id)
+    assert list_alerts(site) == {"a": ("paged", "delivered", ("Ann",)), "b": ("not_notified", "failed", ())}

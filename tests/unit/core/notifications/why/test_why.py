@@ -10,6 +10,7 @@ import pytest
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import (
     Alarm,
+    Alert,
     Cause,
     Maintenance,
     Mark,
@@ -299,3 +300,21 @@ def test_windows_and_timing_rules_are_listed_as_applied_ended_or_matching():
 def test_a_dry_run_of_a_webhook_rule_shows_the_subject_that_the_webhook_gets():
     (preview,) = dry_run(DIRECT | {"on": ["opened"]})
     assert preview.subject == "[critical] web: opened"
+
+
+def test_a_dry_run_counts_the_delay_from_the_start_of_the_alert_that_the_rule_matches():
+    alerts = [Alert("disk", 2, "disk full", since=NOW - 60), Alert("lag", 2, "lag", since=NOW - 10)]
+    (preview,) = dry_run({"pattern": {"output": "lag"}, "to": ["chat"], "after": "30s"}, alerts=alerts)
+    assert [stage.stage for stage in preview.stages if not stage.passed] == ["lasts", "outbox"]
+    assert describe_plan(preview.plan) == ["20 opened chat"]
+
+
+def test_the_forecast_for_a_resolved_alarm_shows_the_report_of_its_past_problem():
+    (ready,) = rules({"to": ["chat"]}).rules
+    changes = [
+        AlarmChange("a", "failure", words=("opened",), triggered=("r0",), state=2, at=NOW - 900, opened_on="x"),
+        AlarmChange("a", "recovery", words=("statedec",), state=0, at=NOW - 600),
+    ]
+    resolved = alarm(state=0, open=False, created=NOW - 900, updated=NOW - 600, resolved=NOW - 540)
+    findings = forecast(Scenario({"r0": ready}, DIRECTORY, [resolved]), resolved, NOW, changes=changes)
+    assert describe_plan(finding for finding in findings if finding.happened) == ["0 opened resolve chat"]
