@@ -52,9 +52,14 @@ def _count_repeats_and_changes(events: Sequence[Event]) -> tuple[int, int]:
 
 
 def _ends_steadily(events: Sequence[Event]) -> bool:
-    """Return whether the last events repeat one state at a fixed interval, as a poller does with a lasting failure."""
+    """Return whether the last events came at a fixed interval, and repeat one state or end with repeated OK results.
+
+    A poller's failure often has a new text each time, so its OK results can look like the recoveries of many monitors.
+    """
     last = events[-_STEADY_EVENTS:]
-    if len(last) < _STEADY_EVENTS or len({getattr(event, "state", None) for event in last}) > 1:
+    states = [getattr(event, "state", None) for event in last]
+    stays_ok = set(states[-MIN_REPEATS - 1 :]) == {0}
+    if len(last) < _STEADY_EVENTS or not (len(set(states)) == 1 or stays_ok):
         return False
     pauses = [later.timestamp - earlier.timestamp for earlier, later in pairwise(last)]
     return 0 < max(pauses) <= _MAX_JITTER * min(pauses)

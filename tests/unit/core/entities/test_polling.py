@@ -22,6 +22,10 @@ def checks(*states, pause=60):
         pytest.param([[METRIC] * 5], id="five metrics"),
         pytest.param([checks(2, 0), checks(*[2] * 10)], id="ten failures at a fixed interval"),
         pytest.param([[], []], id="no logged events"),
+        pytest.param(
+            [[check(2 if n < 12 else 0, n * 60, f"e{n}", f"load {n}") for n in range(18)]],
+            id="five repeats after a failure whose text varied",
+        ),
     ],
 )
 def test_a_source_that_repeats_itself_or_left_no_events_is_taken_for_a_poller(histories):
@@ -34,8 +38,9 @@ def test_a_source_that_repeats_itself_or_left_no_events_is_taken_for_a_poller(hi
         pytest.param([[], checks(*[2, 0] * 6)], id="failures and recoveries"),
         pytest.param([checks(*[0] * 5)], id="four repeats from a test button"),
         pytest.param([checks(0)] * 10, id="one OK result for each entity after a restart"),
-        pytest.param([checks(*[2, 0] * 3, *[0] * 5)], id="no more repeats than changes"),
+        pytest.param([checks(*[2, 0] * 3), checks(*[0] * 3), checks(*[0] * 4)], id="no more repeats than changes"),
         pytest.param([checks(*[2] * 9)], id="nine reminders"),
+        pytest.param([checks(*[2] * 9, 0)], id="nine reminders and a recovery"),
         pytest.param([[*checks(*[2] * 9), check(2, 3600, "late")]], id="ten failures at uneven intervals"),
         pytest.param([checks(*[2] * 10, pause=0)], id="ten failures at once"),
     ],
