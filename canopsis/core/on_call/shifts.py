@@ -78,13 +78,16 @@ def _apply_absences(rota: RotaWithAbsences, turn: Shift, overrides: Sequence[Ove
     overruling = [override for override in newest if rota.overrules_absence(override, turn.start)]
     later = [override for override in newest if override not in overruling and rota.absences_before(override)]
     shift = _override_shift(turn, [override for override in newest if override not in (*overruling, *later)])
+    without_later = shift.contacts
     for override in sorted(later, key=lambda override: override.place):
         # Its place refers to the order that its author saw, in which the others had already moved up.
         as_seen = msgspec.structs.replace(rota, absences=rota.absences_before(override))
         order = _apply_overrides(as_seen.without_absent(shift.contacts, shift.start), [override])
         if order != shift.contacts:
             shift = Shift(shift.start, shift.stop, order, "override")
-    contacts, reason = rota.without_absent(shift.contacts, shift.start), shift.reason
+    # The loop has removed absent contacts from the order, so their last resort must come from the order before it.
+    contacts = rota.without_absent(shift.contacts, shift.start) or rota.without_absent(without_later, shift.start)
+    reason = shift.reason
     if contacts[:1] != shift.contacts[:1]:
         reason = "override" if contacts else "gap"
     return _override_shift(Shift(shift.start, stop, contacts, reason), overruling)

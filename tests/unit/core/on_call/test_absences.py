@@ -64,6 +64,13 @@ def test_a_stand_in_who_is_away_too_is_on_call_only_if_nobody_else_is_left(membe
     assert shifts.on_call(rota, START.timestamp()) == order.split()
 
 
+def test_the_last_resort_is_on_call_if_the_contact_of_a_later_override_is_away_too():
+    override = Override(contact="eve", start=START, stop=START + DAY, place=2)
+    known = {"later_overrides": (override_key("ops", override),)}
+    absences = [away("di", **known), away("ann", "di", is_replacement_last_resort=True, **known), away("eve")]
+    assert shifts.on_call(rota_with(absences, "ann", overrides=[override]), at_day(0)) == ["di"]
+
+
 @pytest.mark.parametrize(
     ("stand_in", "while_away", "afterwards"),
     [("di", "bob di cy", "ann di cy bob"), ("bob", "bob cy", "ann bob cy")],
