@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Literal, NamedTuple
 
 from canopsis.core.alarms.alarm import Alarm
@@ -51,7 +52,7 @@ class IgnoredChecks:
     def _extend_streak(self, key: tuple[str, ...], now: float) -> bool:
         """Count one more ignored failure, and return whether that keeps happening."""
         if len(self._streaks) >= _MAX_STREAKS:
-            self._streaks.clear()
+            self._forget_busiest_sources()
         streak = self._streaks.get(key)
         if streak is None or not 0 <= now - streak.last <= _MAX_PAUSE:
             streak = _Streak(now, now, 1)
@@ -59,6 +60,15 @@ class IgnoredChecks:
             streak = _Streak(streak.first, now, streak.times + 1)
         self._streaks[key] = streak
         return streak.times >= MIN_TIMES and now - streak.first >= MIN_SECONDS
+
+    def _forget_busiest_sources(self) -> None:
+        """Drop at least half of the streaks, so that one source's flood does not hide another's lost failures."""
+        forgotten, remaining = set(), len(self._streaks)
+        for source, count in Counter(key[:2] for key in self._streaks).most_common():
+            if remaining > _MAX_STREAKS // 2:
+                forgotten.add(source)
+                remaining -= count
+        self._streaks = {key: streak for key, streak in self._streaks.items() if key[:2] not in forgotten}
 
 
 def _is_shown(check: Check, alarm: Alarm | None) -> bool:

@@ -89,11 +89,22 @@ def test_the_sample_of_a_late_check_shows_its_service_state_output_and_age():
     assert sample.reason.startswith("It was 1h old on arrival")
 
 
-def test_many_redelivered_events_use_bounded_memory_and_a_reused_id_is_still_noticed(monkeypatch):
+def test_a_flood_of_repeated_events_does_not_hide_the_lost_failures_of_another_source(monkeypatch):
+    monkeypatch.setattr(ignored_checks, "_MAX_STREAKS", 10)
+    ignored, are_lost = IgnoredChecks(), []
+    for now in (3600, 3660, 3720):
+        are_lost.append(ignored.observe(check(timestamp=now - 3600), "late", None, now).is_lost_failure)
+        for number in range(25):
+            ignored.observe(check(connector_name="flood", event_id=f"{now}.{number}"), "repeated", None, now)
+    assert are_lost == [False, False, True]
+
+
+@pytest.mark.parametrize("varying", ["event_id", "connector_name"])
+def test_many_redelivered_events_use_bounded_memory_and_a_reused_id_is_still_noticed(monkeypatch, varying):
     monkeypatch.setattr(ignored_checks, "_MAX_STREAKS", 10)
     ignored = IgnoredChecks()
     for number in range(25):
-        ignored.observe(check(event_id=str(number)), "repeated", None, 0)
+        ignored.observe(check(**{varying: str(number)}), "repeated", None, 0)
     assert len(ignored._streaks) <= 10
 
     observations = [ignored.observe(check(event_id="reused"), "repeated", None, now) for now in (5, 10, 15)]
