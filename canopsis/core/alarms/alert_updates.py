@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import inf
 from typing import NamedTuple
 
 from msgspec import structs
@@ -10,6 +11,7 @@ from msgspec import structs
 from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import (
     MUTING_MARKS,
+    SYSTEM,
     Alarm,
     Alert,
     AlertMark,
@@ -180,6 +182,20 @@ def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None
     draft.set(alerts=alerts, alert_labels=combined_labels(alerts, alarm.alert_labels))
     if alerts:
         draft.set(tags=list(dict.fromkeys((*combined_tags(alerts), *alarm.entity_tags))))
+
+
+def expire_mark(draft: Draft, kind: MutingMark, message: str | None = None) -> None:
+    """End an alarm's acknowledgement or snooze whose time is up. An alert with a longer one of its own keeps that."""
+    alerts = []
+    for alert in firing_alerts(draft.current()):
+        mark = alert.find_mark(kind)
+        # A mark from the future dates from before a correction of the clock, so its end is wrong too.
+        is_running = mark is not None and mark.t <= draft.now < (mark.until or inf)
+        alerts.append(alert if is_running else alert.without_mark(kind))
+    draft.unmark(kind, SYSTEM, message)
+    if draft.alarm.alerts:
+        draft.set(alerts=alerts)
+        _raise_mark_to_alarm(draft, kind, alerts)
 
 
 def show_worst_alert(draft: Draft, alerts: Sequence[Alert], *, ended_text: str) -> None:

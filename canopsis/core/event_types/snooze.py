@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Alert, SnoozeMark
+from canopsis.core.alarms.alert_updates import expire_mark
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.alerts import FINGERPRINT, AlertAction, leaves_other_alerts, mark_alert
@@ -51,9 +52,13 @@ def _keep_snooze_if_worse(alert: Alert) -> Alert:
 
 
 def _unsnooze(event: Unsnooze, alarm: Alarm, rules: LifecycleRules, now: float) -> Change | None:
-    if alarm.snooze is not None and event.author == SYSTEM and min(event.timestamp, now) < alarm.snooze.until:
+    if event.author != SYSTEM:
+        return remove_mark("snooze", event, alarm, rules, now)
+    if alarm.snooze is None or min(event.timestamp, now) < alarm.snooze.until:
         return None
-    return remove_mark("snooze", event, alarm, rules, now)
+    draft = Draft(event, alarm, now)
+    expire_mark(draft, "snooze")
+    return draft.change()
 
 
 def _unsnooze_due(alarm: Alarm, _rules: LifecycleRules) -> float | None:

@@ -7,7 +7,8 @@ from math import inf
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, AlertMark
+from canopsis.core.alarms.alarm import Alarm, AlertMark
+from canopsis.core.alarms.alert_updates import expire_mark
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules
 from canopsis.core.alarms.marks import ACK_EXPIRED
@@ -22,7 +23,7 @@ class Wake(Event, tag="wake"):
 def _wake(event: Wake, alarm: Alarm, rules: LifecycleRules, now: float) -> Change:
     draft = Draft(event, alarm, now)
     if alarm.ack is not None and alarm.ack_expires is not None and alarm.ack_expires <= now:
-        draft.unmark("ack", SYSTEM, ACK_EXPIRED)
+        expire_mark(draft, "ack", ACK_EXPIRED)
     if alarm.alerts:
         alerts = []
         for alert in firing_alerts(alarm):

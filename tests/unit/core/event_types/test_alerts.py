@@ -208,6 +208,33 @@ def test_the_snooze_of_an_alert_outlasts_a_worse_state_only_on_request(keep_if_w
     assert (keys_with_mark(alarm, "snooze"), alarm.snooze is not None) == (snoozed, keep_if_worse)
 
 
+@pytest.mark.parametrize(("action", "kind"), [(Snooze, "snooze"), (Ack, "ack")])
+class TestMarksOfDifferentLengths:
+    @pytest.fixture
+    def muted(self, action):
+        short = act(action, 10, "m1", alert_fingerprint="a", duration=60)
+        return alarm_after(short, act(action, 20, "m2", alert_fingerprint="b", duration=600), alarm=BOTH)
+
+    @staticmethod
+    def after_timers(alarm, at):
+        timers = list(due_events(alarm, RULES, NOW + at))
+        # A timer's event can be delivered twice.
+        for event in timers * 2:
+            change = apply(event, alarm, RULES, now=NOW + at)
+            alarm = alarm if change is None else change.alarm
+        return alarm
+
+    def test_each_ends_at_its_own_time(self, muted, kind):
+        alarm = self.after_timers(muted, 70)
+        assert (getattr(alarm, kind), keys_with_mark(alarm, kind)) == (None, ["b"])
+        assert keys_with_mark(self.after_timers(alarm, 620), kind) == []
+
+    def test_the_longer_one_covers_the_alarm_once_the_other_alert_has_ended(self, muted, kind):
+        alarm = self.after_timers(alarm_after(alert("a", 0, 30, "e3"), alarm=muted), 70)
+        assert getattr(alarm, kind) is not None
+        assert getattr(self.after_timers(alarm, 620), kind) is None
+
+
 @pytest.mark.parametrize("extra", [{}, {WITH_CAUSE: True}], ids=["own snooze", "snooze of its group"])
 def test_the_snooze_of_a_recovered_alert_does_not_mute_a_plain_check_that_fails_later(extra):
     recovered = alarm_after(alert("a", 2, 0, "e1"), act(Snooze, 5, "s1", extra=extra), alert("a", 0, 10, "e2"))
