@@ -116,6 +116,11 @@ class TestPeople:
         received = pages(self.DEAD_PAGER, self.FAILS, rules=(ON_CALL, Rule("chat", (CHAT,))))
         assert (0, FALLBACK, "CRITICAL db raid (fallback)") in received
 
+    def test_a_chat_room_in_the_fallback_does_not_stand_in_for_the_person_on_call(self):
+        short_outage = replace(self.DEAD_PAGER, until=20 * MINUTE)
+        received = pages(short_outage, self.FAILS, Report(HOUR, "db/raid", OK), fallback=(CHAT,))
+        assert received == [(0, CHAT, "CRITICAL db raid (fallback)"), (30, ALICE, "CRITICAL db raid")]
+
     def test_a_chat_room_does_not_stand_in_for_a_pager_of_its_step(self):
         outage, rule = replace(self.DEAD_PAGER, destination="pager"), replace(THEN_BOSS, to=("pager", CHAT))
         assert (0, BOSS, "CRITICAL db raid (escalated)") in pages(outage, self.FAILS, rules=(rule,))

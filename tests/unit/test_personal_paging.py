@@ -60,7 +60,7 @@ class TestLadder:
 
     def test_the_default_address_and_then_the_fallback_follow_when_every_channel_fails(self):
         assert paged(*map(outage, (MAIL, SMS, CALL)), **WITH_LADDER) == [(0, ALICE)]
-        assert paged(*map(outage, (MAIL, SMS, CALL, ALICE)), **WITH_LADDER) == [(0, FALLBACK)]
+        assert paged(*map(outage, (MAIL, SMS, CALL, ALICE)), fallback=("contact:boss",), **WITH_LADDER) == [(0, BOSS)]
 
     def test_it_does_not_delay_the_next_step(self):
         rule = replace(ON_CALL, escalate=(Step(3 * MINUTE, ("contact:boss",)),))
@@ -107,7 +107,10 @@ class TestByHand:
         assert paged(self.TO_DBA, Restart(10 * MINUTE + 2.1, 11 * MINUTE)) == [(0, ALICE), (11, DAVE)]
 
     def test_a_failed_delivery_goes_to_the_fallback(self):
-        assert paged(outage(DAVE), self.TO_DBA) == [(0, ALICE), (10, FALLBACK)]
+        assert paged(outage(DAVE), self.TO_DBA, fallback=("contact:boss",)) == [(0, ALICE), (10, BOSS)]
+
+    def test_a_failed_delivery_is_tried_again_if_the_fallback_is_only_a_chat_room(self):
+        assert paged(outage(DAVE), self.TO_DBA) == [(0, ALICE), (10, FALLBACK), (40, DAVE)]
 
     def test_it_climbs_the_ladder_until_a_new_acknowledgement(self):
         acks = (Act(MINUTE, "db", "ack"), Act(13 * MINUTE, "db", "ack"))

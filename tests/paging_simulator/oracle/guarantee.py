@@ -195,7 +195,7 @@ def follow_steps(facts: Facts, problem: Problem, failing: Periods, coverage: Cov
 def find_paged(facts: Facts, problem: Problem, step_times: list[float], coverage: Coverage) -> tuple[Periods, float]:
     """Return when somebody responsible, or the fallback, had accepted a message, and when a step first named people."""
     staff, team, fallback = facts.staff, problem.check.team, facts.site.fallback
-    paged = coverage.reached(staff.roster(staff.people_in(fallback, team) or fallback))
+    paged = NEVER
     # A chat room does not stand in for a person. It counts only until a step that names people is due.
     people_due_at = inf
     for addresses, due_at in reversed([*zip(problem.steps, step_times, strict=True)]):
@@ -204,6 +204,10 @@ def find_paged(facts: Facts, problem: Problem, step_times: list[float], coverage
             paged |= coverage.reached(staff.roster(people, team))
         else:
             paged |= coverage.reached(staff.roster(addresses, team)) & between(0, people_due_at)
+    if people := staff.people_in(fallback, team):
+        paged |= coverage.reached(staff.roster(people))
+    else:
+        paged |= coverage.reached(staff.roster(fallback)) & between(0, people_due_at)
     return paged, people_due_at
 
 

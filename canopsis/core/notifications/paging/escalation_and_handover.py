@@ -157,7 +157,8 @@ class Escalator:
                     occasion = self._occasion_for(destination, step=0)
                     if occasion is not None and occasion in ("stayed_down", "new_alerts", "worse"):
                         self._page(destination, fallback, occasion=occasion)
-                self.reach = self._reach_of(fallback.counting)
+                if self._can_stand_in(fallback):
+                    self.reach = self._reach_of(fallback.counting)
 
         if self.run.escalates:
             self._send_reminders(audiences)
@@ -180,7 +181,8 @@ class Escalator:
                 self._page(destination, audience, occasion="fallback")
         self.run.used_fallback = self.run.used_fallback or bool(audience.destinations)
         self._note_audience(addresses, audience)
-        self._counting.update(audience.counting)
+        if self._can_stand_in(audience):
+            self._counting.update(audience.counting)
         self._retry_failed()
         self.reach = self._reach_of(self._counting)
 
@@ -241,10 +243,14 @@ class Escalator:
 
         # The receivers of a step count only until a later step names people.
         for audience in reversed(audiences):
-            if audience.names_people or not self.names_people:
+            if self._can_stand_in(audience):
                 self._counting.update(audience.counting)
             self.names_people = self.names_people or audience.names_people
         return audiences
+
+    def _can_stand_in(self, audience: Audience) -> bool:
+        """Whether a page to this audience counts. A chat room does not replace the people of another step."""
+        return audience.names_people or not self.names_people
 
     def _notify_step(self, step: int) -> Audience:
         addresses = self.rule.steps[step].to
