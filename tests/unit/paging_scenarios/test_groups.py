@@ -1,5 +1,7 @@
 """Rare coincidences for causes and their followers."""
 
+from dataclasses import replace
+
 from tests.paging_simulator.scenario import (
     CRITICAL,
     OK,
@@ -1381,4 +1383,17 @@ def test_ungrouped_alarm_reaches_the_fallback_in_time_although_its_cause_was_ack
             Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         fallback=("contact:boss",),
+    )
+
+
+def test_an_escalation_after_an_acknowledgement_does_not_reuse_a_page_from_during_it():
+    rule = Rule("rule0", to=("alarm:team",), after=120, escalate=(Step(600, ("contact:boss",)),))
+    assert_guarantee_holds(
+        Outage(at("07:29:12"), at("09:41:34"), "web-chat", True),
+        Report(at("07:52:11.3"), "sw2", CRITICAL),
+        Report(at("07:52:11.6"), "sw2-h1", CRITICAL),
+        Act(at("07:52:53.4"), "sw2", "ack", duration=300),
+        SaveRule(at("07:56:39.8"), replace(rule, after=300)),
+        rules=(rule,),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
     )

@@ -346,12 +346,13 @@ class Escalator:
             return None
         due_at = max(problem.due_at for problem in self.problems)
         has_just_come_due = page.at < due_at <= self.run.started_at and self._now < due_at + DUPLICATE_WINDOW
+        has_mute_ended = page.at < (self.notice.seen.unmuted_at or 0.0)
         were_counted = all(problem.changed_at <= page.at for problem in self.problems)
         # Those that join a muted cause need a page, because its recipients believe that they have seen everything.
         joined_soon_after = self.run.muted_at is None and all(
             problem.joined_at > page.at and page.covers_joining(problem.changed_at) for problem in self.problems
         )
-        covers_new_followers = has_just_come_due and (were_counted or joined_soon_after)
+        covers_new_followers = has_just_come_due and not has_mute_ended and (were_counted or joined_soon_after)
         # Joining a group stops an alarm's own ladder, so a person with channels needs a new one.
         covers_paged_followers = not recipient.channels and all(
             self._joins_after_own_page(problem, page) for problem in self.problems
