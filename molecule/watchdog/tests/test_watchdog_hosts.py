@@ -19,6 +19,9 @@ SURVIVOR = "site2"
 SECOND_MESSAGE_WITHIN = 60
 """Seconds to wait for a duplicate. The other watchdog checks the site several times meanwhile."""
 
+OUTAGE_ENDS_WITHIN = 60
+"""Seconds of health after which every watchdog has closed an earlier outage: 30, and a few checks."""
+
 MESSAGES = "/root/messages.jsonl"
 WEBHOOK = f"""
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -57,6 +60,8 @@ def survivor(hosts: dict[str, Any]) -> Any:
     for member in hosts.values():
         site.eventually(lambda: "notifies   hook" in canopsis(member, "watchdog", "status"), True)  # noqa: B023 - called at once
     site.eventually(lambda: site.status(host)[0], 0, 180)
+    # The deployment can count as an outage. A failure soon after it would continue that one, and be reported at once.
+    threading.Event().wait(OUTAGE_ENDS_WITHIN)
     return host
 
 
