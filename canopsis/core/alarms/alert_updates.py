@@ -185,11 +185,11 @@ def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None
 
 
 def expire_mark(draft: Draft, kind: MutingMark, message: str | None = None) -> None:
-    """End an alarm's acknowledgement or snooze whose time is up. An alert with a longer one of its own keeps that."""
+    """Remove an alarm's expired acknowledgement or snooze. Alerts that were muted for longer stay muted."""
     alerts = []
     for alert in firing_alerts(draft.current()):
         mark = alert.find_mark(kind)
-        # A mark from the future dates from before a correction of the clock, so its end is wrong too.
+        # If the clock was set back, a mark can start in the future. Drop it, or it would mute for too long.
         is_running = mark is not None and mark.t <= draft.now < (mark.until or inf)
         alerts.append(alert if is_running else alert.without_mark(kind))
     draft.unmark(kind, SYSTEM, message)

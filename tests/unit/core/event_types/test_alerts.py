@@ -224,12 +224,12 @@ class TestMarksOfDifferentLengths:
             alarm = alarm if change is None else change.alarm
         return alarm
 
-    def test_each_ends_at_its_own_time(self, muted, kind):
+    def test_the_mute_of_each_alert_ends_at_its_own_time(self, muted, kind):
         alarm = self.after_timers(muted, 70)
         assert (getattr(alarm, kind), keys_with_mark(alarm, kind)) == (None, ["b"])
         assert keys_with_mark(self.after_timers(alarm, 620), kind) == []
 
-    def test_the_longer_one_covers_the_alarm_once_the_other_alert_has_ended(self, muted, kind):
+    def test_the_longer_mute_covers_the_alarm_once_the_other_alert_has_ended(self, muted, kind):
         alarm = self.after_timers(alarm_after(alert("a", 0, 30, "e3"), alarm=muted), 70)
         assert getattr(alarm, kind) is not None
         assert getattr(self.after_timers(alarm, 620), kind) is None
