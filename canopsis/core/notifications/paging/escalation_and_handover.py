@@ -31,6 +31,7 @@ from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.resumption import explain_resumption
 from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.recipients.directory import Audience, Destination
+from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
 from canopsis.core.notifications.rule import CompiledRule, Mode
 from canopsis.core.notifications.verdicts import NAMES_NOBODY, Verdict
 from canopsis.core.status import WEIGHTS
@@ -138,6 +139,11 @@ class Escalator:
     @property
     def follower_count(self) -> int:
         return len({problem.alarm_id for problem in self.problems} - {self.notice.alarm_id})
+
+    @property
+    def must_reach_person(self) -> bool:
+        """Whether only a delivery to a person or a pager counts, because the rule names one or is a pager itself."""
+        return self.names_people or self.rule.rule.notifier in PAGER_NOTIFIERS
 
     def advance(self) -> None:
         """Send the pages and reminders that are due. The site's fallback recipients are paged separately."""
@@ -250,7 +256,7 @@ class Escalator:
 
     def _can_stand_in(self, audience: Audience) -> bool:
         """Whether a page to this audience counts. A chat room does not replace the people of another step."""
-        return audience.names_people or not self.names_people
+        return audience.names_people or not self.must_reach_person
 
     def _notify_step(self, step: int) -> Audience:
         addresses = self.rule.steps[step].to

@@ -12,7 +12,6 @@ from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.core.notifications.paging.escalation_and_handover import DELIVERY_TIMEOUT, Escalator, Reach
 from canopsis.core.notifications.paging.notice import Muting, Problem
 from canopsis.core.notifications.paging.situation import Situation
-from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
 
 MIN_DELIVERY_WAIT = 15.0
 """Seconds that a page may take before the alarm is marked, once its problem has used up its time for retries."""
@@ -72,7 +71,7 @@ def _uncovered_alarms(
     if escalator.reach in by:
         return set()
     problems = escalator.unreported_problems(escalator.problems)
-    if escalator.names_people or escalator.rule.rule.notifier in PAGER_NOTIFIERS:
+    if escalator.must_reach_person:
         return {problem.alarm_id for problem in problems}
 
     for other in escalators:

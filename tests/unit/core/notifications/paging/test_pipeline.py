@@ -822,6 +822,13 @@ def test_undelivered_webhook_message_marks_the_alarm_as_delayed():
     assert (desk.wait(180), desk.marks) == ([], {"a": "delayed"})
 
 
+@pytest.mark.parametrize(("pagers", "marks"), [({"boss"}, {}), (set(), {"a": "failed"})], ids=["pager", "chat room"])
+def test_only_a_person_or_pager_in_the_fallback_replaces_a_rules_own_mail(pagers, marks):
+    desk = Desk(rule("mail", to=[], notifier="mail"), fallback=["boss"], pagers=pagers)
+    desk.fail("")
+    assert (desk.open(), desk.marks) == (["a opened > boss"], marks)
+
+
 def test_a_failed_webhook_for_a_grouped_alarm_needs_no_fallback_if_its_cause_was_paged():
     desk = Desk(rule("feed", to=[], notifier="webhook"), rule(after=0), fallback=["boss"])
     desk.fail("")
