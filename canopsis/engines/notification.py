@@ -12,10 +12,11 @@ from math import inf
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.events.event import Event
+from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications.happenings import RESOLVED, happened
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.paging.holds import Alert
-from canopsis.core.notifications.paging.routing import Routing, find_request, is_relevant, route_change
+from canopsis.core.notifications.paging.routing import Routing, find_request, is_long_delayed, is_relevant, route_change
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.rule import KIND, Mode, Rules
 from canopsis.engines.safety_check import SafetyCheck
@@ -37,6 +38,7 @@ class NotificationEngine(Engine):
 
     def __init__(self) -> None:
         self._rules = LiveRules(KIND)
+        self._windows = LiveRules(maintenance_window.KIND)
         self._receivers = LiveDeclared([receiver.KIND])
         self._has_open_notices = False
         self._notices_checked_at = -inf
@@ -61,11 +63,13 @@ class NotificationEngine(Engine):
 
         changed = [(event, alert) for event, alert in changed if is_relevant(event, alert, rules)]
         notified_by = _earlier_senders(rules, [alert for _, alert in changed], ctx)
+        has_delayed_checks = any(is_long_delayed(event, ctx.now) for event, _ in changed)
+        windows = self._windows.current(ctx) if has_delayed_checks else None
 
         changes = []
         for event, alert in changed:
             senders = notified_by.setdefault(alert["alarm_id"], set())
-            routing = route_change(event, alert, rules, notified_by=senders, now=ctx.now)
+            routing = route_change(event, alert, rules, notified_by=senders, now=ctx.now, windows=windows)
             senders.update(rule.id for rule in routing.send_now)
             _queue_messages(routing, alert, effects, ctx.now)
             _record_decisions(routing, event, alert, effects, ctx.now)

@@ -9,6 +9,7 @@ import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.paging.manual_pages import find_next_step
 from canopsis.core.notifications.paging.notice import DeliveryResult, Notice, Phase, Problem
@@ -26,6 +27,7 @@ from tests.paging_simulator import documents
 from tests.paging_simulator.observations import Prediction
 from tests.paging_simulator.pipelines.repairs import find_holds
 from tests.paging_simulator.pipelines.why import deliveries_of, predictions_of
+from tests.paging_simulator.scenario import Window
 
 RESULTS = {"waiting": DeliveryResult.PENDING, "sent": DeliveryResult.DELIVERED}
 
@@ -93,6 +95,7 @@ class Pipeline:
         self._watched: set[str] = set()
         self._applied_rules = dict(simulation.rules)
         self._safety_check = self._start_safety_check()
+        self._routing_options = self._load_routing_options()
         self.configure()
         self._is_edited = False
 
@@ -115,6 +118,10 @@ class Pipeline:
 
     def _classify_receivers(self) -> dict:
         return {"pagers": self._simulation.day.site.pagers}
+
+    def _load_routing_options(self) -> dict:
+        windows = documents.window_documents(self._simulation.day.operations_of(Window))
+        return {"windows": documents.compile_rules(maintenance_window.KIND, windows)}
 
     def _start_safety_check(self):
         # Imported here, because the adapter of an earlier release builds on this module.
@@ -140,7 +147,8 @@ class Pipeline:
         if not is_relevant(event, alert, self._rule_set):
             return
         senders = {entry.message.rule for entry in self._simulation.outbox.by_alarm.get(alert["alarm_id"], ())}
-        routing = route_change(event, alert, self._rule_set, notified_by=senders, now=self._simulation.now)
+        now = self._simulation.now
+        routing = route_change(event, alert, self._rule_set, notified_by=senders, now=now, **self._routing_options)
         for rule in routing.send_now:
             snapshot = self._snapshot(routing, rule, alert)
             message_id = build_insert(rule.rule.id, snapshot, (), self._simulation.now).document["_id"]

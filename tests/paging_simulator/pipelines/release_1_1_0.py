@@ -32,6 +32,9 @@ class Pipeline(current.Pipeline):
     def _classify_receivers(self):
         return {}
 
+    def _load_routing_options(self):
+        return {}
+
     def _start_safety_check(self):
         return None
 

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
 
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.facts import KnownEntity
+from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch
-from canopsis.store import notifications
+from canopsis.store import change_feed, notifications
 from canopsis.store.mongo.operations import Document, Insert
 from tests.unit.engines.engines_fakes import NOW, FakeContext, event
 
@@ -40,6 +42,7 @@ class Chain:
         after = self.ours.process(Batch(effects.forward, envelope=batch.envelope), self.ctx)
         assert after.forward == effects.forward
         self.rules = {name: count.matched for (_, name), count in after.rules.items()}
+        self.feed = after.write.get(change_feed.COLLECTION, [])
         self.written = [
             operation.document
             for operation in after.write.get(notifications.COLLECTION, [])
@@ -64,6 +67,16 @@ def test_rules_are_not_read_for_a_batch_without_alerts():
     chain = Chain(rule())
     assert chain.told(check(0, "quiet")) == []
     assert ("rules", "notification-rule", "table") not in chain.ctx.reads
+
+
+def test_a_delayed_check_is_compared_with_the_start_of_its_maintenance_window():
+    start = datetime.fromtimestamp(NOW - 600, UTC).isoformat()
+    chain = Chain({"id": "r", "pattern": {"component": "web"}, "to": ["pager"]})
+    chain.ctx.rules_of["maintenance-window"] = [{"id": "w", "hosts": ["web"], "type": "pause", "start": start}]
+    chain.told(check(2, "e1", timestamp=NOW - 3600), check(1, "e2", timestamp=NOW - 500))
+    (entry,) = chain.feed
+    changes = msgspec.json.decode(entry.document["items"], type=list[AlarmChange])
+    assert [change.predates_window for change in changes] == [True, False]
 
 
 def test_alarm_with_the_test_tag_sends_no_notification():

@@ -72,6 +72,8 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         author: Who acted, if the change is an action other than *Resolve*.
         marks: The acknowledgement, snooze or cancellation that it put on the whole alarm, even during maintenance.
         follower: Set if a plain check opened the alarm as a follower. See ``covered_followers``.
+        predates_window: Whether a delayed check is from before the maintenance window that now covers it. That window
+            is then ignored in ``pending_until``.
     """
 
     alarm_id: str
@@ -94,6 +96,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     author: str = ""
     marks: tuple[str, ...] = ()
     follower: NewFollower | None = None
+    predates_window: bool = False
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

@@ -188,6 +188,7 @@ class DelayedFailure(msgspec.Struct, frozen=True, omit_defaults=True):
         since, break_at: As in ``ProblemClock``.
         lag: The seconds by which its start was delayed.
         muted_until: The end of a delay rule's wait, or 0.
+        predates_window: Whether it began before the maintenance window that covered it on arrival.
     """
 
     alert_id: str
@@ -195,6 +196,19 @@ class DelayedFailure(msgspec.Struct, frozen=True, omit_defaults=True):
     lag: float
     break_at: float | None = None
     muted_until: float = 0.0
+    predates_window: bool = False
+
+
+class ProblemBeforeWindow(msgspec.Struct, frozen=True):
+    """A problem that ended before a maintenance window began, but whose checks arrived during that window.
+
+    Attributes:
+        past: What its report says.
+        report_at: When to send the report. Further problems in the same backlog share it until then.
+    """
+
+    past: PastProblem
+    report_at: float
 
 
 class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -400,6 +414,7 @@ class ProblemClock(msgspec.Struct, kw_only=True, omit_defaults=True):
         matched_texts: The output with which it last matched, by field, if the rule reads that.
         delayed: The failures whose checks were delayed. See ``delayed_checks``.
         delayed_seconds: How long the longest of them lasted, once it has ended.
+        before_window: One of them that needs a report although the alarm is now in maintenance.
     """
 
     armed: bool = False
@@ -412,6 +427,7 @@ class ProblemClock(msgspec.Struct, kw_only=True, omit_defaults=True):
     matched_texts: dict[str, str] | None = None
     delayed: tuple[DelayedFailure, ...] = ()
     delayed_seconds: float = 0.0
+    before_window: ProblemBeforeWindow | None = None
 
     @property
     def is_failing(self) -> bool:

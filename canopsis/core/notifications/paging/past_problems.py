@@ -65,6 +65,8 @@ def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
 
 def past_problem_of(notice: Notice) -> PastProblem:
     clock = notice.clock
+    if clock.before_window is not None:
+        return clock.before_window.past
     seconds = (clock.break_at or 0.0) - (clock.since or 0.0)
     return PastProblem(clock.worst_state, max(clock.delayed_seconds, seconds))
 
@@ -72,6 +74,11 @@ def past_problem_of(notice: Notice) -> PastProblem:
 def begin_report(notice: Notice, situation: Situation) -> None:
     """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
     clock, updates = notice.clock, notice.updates
+    if clock.before_window is not None:
+        if notice.phase is not Phase.NOTIFYING:
+            _begin_report_during_window(notice, situation, report_at=clock.before_window.report_at)
+            return
+        clock.before_window = None  # The window has ended, and a page replaces the report.
     if clock.is_failing and updates.past is not None:
         # The alarm is failing again, so a page replaces the report. Keep ``was_due``, so that the report is still sent
         # if the alarm recovers before that page.
@@ -86,17 +93,33 @@ def begin_report(notice: Notice, situation: Situation) -> None:
         return
 
     notice.waits.was_due = False
-    if not _is_reported_with_cause(notice, situation):
-        _begin(notice, past_problem_of(notice), situation)
+    _begin_alone_or_with_cause(notice, situation)
+
+
+def _begin_report_during_window(notice: Notice, situation: Situation, *, report_at: float) -> None:
+    """Report a problem from before the alarm's window, even if the check now fails, because that pages nobody."""
+    if situation.alarm.open and situation.now < report_at:
+        notice.wake_by(report_at)
+    elif notice.updates.past is None:
+        for tracked in notice.alerts:
+            # The report stands for the earlier problem of an alert that fires again.
+            tracked.was_due = tracked.was_due and not tracked.is_firing
+        _begin_alone_or_with_cause(notice, situation)
+
+
+def _begin_alone_or_with_cause(notice: Notice, situation: Situation) -> None:
+    if _is_reported_with_cause(notice, situation):
+        _finish_report(notice)
     else:
-        _finish_alerts(notice)
+        _begin(notice, past_problem_of(notice), situation)
 
 
 def _unreported_alerts(notice: Notice) -> list[TrackedAlert]:
     return [tracked for tracked in notice.alerts if tracked.needs_report]
 
 
-def _finish_alerts(notice: Notice) -> None:
+def _finish_report(notice: Notice) -> None:
+    notice.clock.before_window = None
     for tracked in _unreported_alerts(notice):
         tracked.was_due = False
 
@@ -170,7 +193,7 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
             notice.wake_by(deadline)
             return
     updates.past = None
-    _finish_alerts(notice)
+    _finish_report(notice)
 
 
 def cancel_report(notice: Notice, *, successor: Notice) -> list[str]:

@@ -23,12 +23,14 @@ from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.events.slow_clocks import source_time
+from canopsis.core.maintenance.maintenance_window import Windows
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.messages.context import FROM_MESSAGE, PageRequest
 from canopsis.core.notifications.messages.wording import title_of
 from canopsis.core.notifications.paging.alert_matching import match_alert
 from canopsis.core.notifications.paging.changes import AlarmChange, AlertMatch, NewFollower
-from canopsis.core.notifications.paging.holds import Alert, explain_silence, is_muted
+from canopsis.core.notifications.paging.holds import Alert, check_handled, explain_silence, is_muted
+from canopsis.core.notifications.paging.notice import RECOVERY_TIME
 from canopsis.core.notifications.paging.outgoing import change_id, notification_id
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
@@ -69,10 +71,24 @@ def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
     return not changes_only_output or not _SET_BY_CHECKS.isdisjoint(rules.fields)
 
 
-def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Collection[str], now: float) -> Routing:
+def is_long_delayed(event: Event, now: float) -> bool:
+    """Whether an event is a check so old that its problem may have ended before a present window began."""
+    return type(event) is Check and event.timestamp + RECOVERY_TIME < now
+
+
+def route_change(
+    event: Event,
+    alert: Alert,
+    rules: Rules,
+    *,
+    notified_by: Collection[str],
+    now: float,
+    windows: Windows | None = None,
+) -> Routing:
     """Match a change of an alarm against the notification rules.
 
     ``notified_by`` holds the ids of the rules that sent a message about the alarm earlier, to report its resolution.
+    ``windows`` are the maintenance windows. They are needed only if the event ``is_long_delayed``.
     """
     words = happened(alert)
     words_and_muted = {*words, *(step["type"] for step in alert["steps"] if step.get("muted"))}
@@ -137,7 +153,21 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
     )
     if change.opened_on and JOIN in words:
         change = structs.replace(change, follower=_describe_new_follower(change, alert, matching))
+    if windows is not None and windows.rules and is_long_delayed(event, now):
+        change = _note_later_window(change, alert, windows, checked_at=event.timestamp)
     return Routing(change, send_now, triggered, held, snapshots)
+
+
+def _note_later_window(change: AlarmChange, alert: Alert, windows: Windows, *, checked_at: float) -> AlarmChange:
+    """Mark the change of a delayed check if a window covers it now, but nobody had muted it at its own time."""
+    firing = [changed for changed in alert.get("changed_alerts", ()) if changed["state"]]
+    subjects = subjects_of({**alert, "alerts": firing} if firing else alert)
+    # A window that begins before a recovery is final still mutes that problem.
+    was_covered = any(windows.matching_any(subjects, at) for at in (checked_at, checked_at + RECOVERY_TIME))
+    if was_covered or any(map(check_handled, subjects)) or not windows.matching_any(subjects, change.at):
+        return change
+    pending_until = max(subject.get("pending_until") or 0.0 for subject in subjects)
+    return structs.replace(change, predates_window=True, pending_until=pending_until)
 
 
 def _describe_new_follower(change: AlarmChange, alert: Alert, matching: Sequence[ActiveRule]) -> NewFollower | None:

@@ -73,7 +73,8 @@ class Site:
         self.alarm = desk.alarms[change.alarm.id] = change.alarm
         body = msgspec.json.decode(msgspec.json.encode(alert_body(change, event)))
         if is_relevant(event, body, desk.rules):
-            routing = route_change(event, body, desk.rules, notified_by=(), now=desk.now)
+            windows = self.around.rules.windows
+            routing = route_change(event, body, desk.rules, notified_by=(), now=desk.now, windows=windows)
             self.feed.append(routing.change)
             self.direct += [sender.rule.id for sender in routing.send_now]
 

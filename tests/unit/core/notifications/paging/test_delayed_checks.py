@@ -1,9 +1,11 @@
 """Problems whose checks arrive late, as they do after an outage of Canopsis."""
 
+from datetime import UTC, datetime
+
 import pytest
 
 from tests.unit.core.notifications.paging.test_alert_paging import ANY_STATE, Site
-from tests.unit.core.notifications.paging.test_pipeline import HOUR, MINUTE, rule
+from tests.unit.core.notifications.paging.test_pipeline import HOUR, MINUTE, MONDAY, rule
 
 pytestmark = pytest.mark.parametrize("key", ["", "disk"], ids=["plain check", "keyed alert"])
 
@@ -81,3 +83,82 @@ def test_a_past_problem_is_reported_although_the_sender_reads_the_resolved_alarm
     site.desk.round(failure)
     assert [page.context.past.seconds for page in site.desk.messages] == [20 * MINUTE]
     assert reported_durations(site) == []
+
+
+def window(began, ends=-HOUR):
+    """Return a maintenance window on the host. Its times are ages in seconds, like those of the checks."""
+    start, stop = (datetime.fromtimestamp(MONDAY - age, UTC).isoformat() for age in (began, ends))
+    return {"id": f"w{began}", "hosts": ["a"], "start": start, "stop": stop}
+
+
+class TestWindowThatBeganBeforeTheChecksArrived:
+    """The check was critical from 60 to 40 minutes ago."""
+
+    AGES = (60 * MINUTE, 40 * MINUTE)
+
+    @pytest.mark.parametrize(
+        ("windows", "durations"),
+        [
+            pytest.param([window(30 * MINUTE)], [20 * MINUTE], id="after the problem"),
+            pytest.param([window(38 * MINUTE)], [], id="before the recovery was final"),
+            pytest.param([window(50 * MINUTE)], [], id="during the problem"),
+            pytest.param([window(70 * MINUTE)], [], id="before the problem"),
+            pytest.param([window(70 * MINUTE, 30 * MINUTE), window(30 * MINUTE)], [], id="after another window"),
+        ],
+    )
+    @pytest.mark.parametrize("pause", [0, 10], ids=["one round", "several rounds"])
+    def test_it_mutes_only_a_problem_that_had_not_ended(self, key, windows, durations, pause):
+        site = Site(rule(after="1m"), windows=windows)
+        site.fire(key, 2, timestamp=MONDAY - self.AGES[0])
+        assert site.pages(pause) == []
+        site.fire(key, 0, timestamp=MONDAY - self.AGES[1])
+        assert reported_durations(site) == durations
+
+    @pytest.mark.parametrize(("delay", "durations"), [("5m", [20 * MINUTE]), ("30m", [])])
+    def test_the_problem_must_still_outlast_its_delay_rule(self, key, delay, durations):
+        delays = [{"id": "d", "pattern": {"component": "a"}, "problem_delay": delay}]
+        site = Site(rule(), windows=[window(30 * MINUTE)], delays=delays)
+        send_backlog(site, key, *self.AGES)
+        assert reported_durations(site) == durations
+
+    @pytest.mark.parametrize(("action", "durations"), [("comment", [20 * MINUTE]), ("ack", [])])
+    def test_only_a_mute_between_its_checks_cancels_the_report(self, key, action, durations):
+        site = Site(rule(), windows=[window(30 * MINUTE)])
+        send_backlog(site, key, self.AGES[0])
+        site.act(action, output="seen", timestamp=MONDAY - 50 * MINUTE)
+        site.fire(key, 0, timestamp=MONDAY - self.AGES[1])
+        assert reported_durations(site) == durations
+
+    def test_a_page_replaces_the_report_if_the_window_ends_while_the_check_fails_again(self, key):
+        site = Site(rule(), windows=[window(30 * MINUTE, -MINUTE)])
+        send_backlog(site, key, *self.AGES, 20 * MINUTE)
+        assert reported_durations(site) == [None]
+        site.fire(key, 0)
+        assert reported_durations(site) == []
+
+    def test_a_failure_that_goes_on_pages_only_after_the_window(self, key):
+        site = Site(rule(), windows=[window(30 * MINUTE, -15 * MINUTE)])
+        send_backlog(site, key, self.AGES[0])
+        assert reported_durations(site) == []
+        assert reported_durations(site) == [None]
+
+    @pytest.mark.parametrize("is_new_alarm", [False, True], ids=["same alarm", "new alarm"])
+    def test_a_failure_within_the_window_neither_cancels_nor_repeats_the_report(self, key, is_new_alarm):
+        site = Site(rule(), windows=[window(30 * MINUTE)])
+        send_backlog(site, key, *self.AGES)
+        if is_new_alarm:
+            site.apply_timers()
+            assert not site.alarm.open
+        send_backlog(site, key, 20 * MINUTE)
+        assert reported_durations(site) == [20 * MINUTE]
+        site.fire(key, 0)
+        assert reported_durations(site) == []
+
+    def test_the_report_is_sent_although_the_sender_reads_the_resolved_alarm_before_its_recovery(self, key):
+        site = Site(rule(), windows=[window(30 * MINUTE)])
+        send_backlog(site, key, *self.AGES)
+        site.apply_timers()
+        failure, *site.feed = site.feed
+        site.desk.round(failure)
+        assert [page.context.past.seconds for page in site.desk.messages] == [20 * MINUTE]
+        assert reported_durations(site) == []
