@@ -330,7 +330,8 @@ def _limit_ended_alerts(alerts: list[TrackedAlert]) -> list[TrackedAlert]:
         return alerts
     counters: dict[str, TrackedAlert] = {}
     for tracked in (tracked for tracked in ended[:-MAX_ENDED_ALERTS] if tracked.needs_report):
-        counter = counters.setdefault(tracked.team, structs.replace(tracked, count=0))
+        # The counter needs an id of its own. Otherwise it would be taken for its first alert if that fires again.
+        counter = counters.setdefault(tracked.team, structs.replace(tracked, id=f"counter:{tracked.team}", count=0))
         counter.count += tracked.count
         counter.news_at = max(counter.news_at, tracked.news_at)
     return [*counters.values(), *ended[-MAX_ENDED_ALERTS:], *(tracked for tracked in alerts if tracked.is_firing)]

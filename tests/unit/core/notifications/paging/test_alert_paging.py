@@ -485,6 +485,21 @@ def test_ended_alerts_beyond_the_limit_are_still_counted_in_the_report_to_their_
     assert {"e", "f"} <= set(pages[ANN])
 
 
+def test_ended_alerts_beyond_the_limit_stay_counted_when_the_first_of_them_fires_again(monkeypatch):
+    monkeypatch.setattr(alert_clock, "MAX_ENDED_ALERTS", 2)
+    site = paged_site()
+    site.fire("first to join")
+    site.pages()
+    for key in "bcdef":
+        site.fire(key)
+    site.pages(MINUTE)
+    for key in "bcdef":
+        site.fire(key, 0)
+    site.pages()
+    site.fire("b")
+    assert site.pages(10 * MINUTE) == [("pager", "b (+2)", "e", "f")]
+
+
 def test_the_one_page_after_another_teams_acknowledgement_waits_for_the_hours_of_its_rule():
     of_ann, of_web = BY_TAG
     site = paged_site(of_ann, of_web | {"start": "2030-01-07T09:10:00Z"}, team="ann")
