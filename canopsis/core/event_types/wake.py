@@ -26,7 +26,7 @@ def _wake(event: Wake, alarm: Alarm, rules: LifecycleRules, now: float) -> Chang
         expire_mark(draft, "ack", ACK_EXPIRED)
     if alarm.alerts:
         alerts = []
-        for alert in firing_alerts(alarm):
+        for alert in firing_alerts(draft.current()):
             marks = tuple(mark for mark in alert.marks if now < _end_of(mark, rules))
             alerts.append(structs.replace(alert, marks=marks))
         draft.set(alerts=alerts)

@@ -1,6 +1,7 @@
 """Several alerts of one entity form one alarm, with the state of the worst firing alert."""
 
 import pytest
+from msgspec import structs
 
 from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import Alert
@@ -228,6 +229,14 @@ class TestMarksOfDifferentLengths:
         alarm = self.after_timers(muted, 70)
         assert (getattr(alarm, kind), keys_with_mark(alarm, kind)) == (None, ["b"])
         assert keys_with_mark(self.after_timers(alarm, 620), kind) == []
+
+    def test_a_mute_that_starts_in_the_future_ends_with_the_first(self, muted, kind):
+        # The clock was an hour fast when the second alert was muted.
+        first, second = muted.alerts
+        mark = second.find_mark(kind)
+        ahead = second.with_mark(structs.replace(mark, t=mark.t + 3600, until=mark.until + 3600))
+        alarm = self.after_timers(structs.replace(muted, alerts=[first, ahead]), 70)
+        assert keys_with_mark(alarm, kind) == []
 
     def test_the_longer_mute_covers_the_alarm_once_the_other_alert_has_ended(self, muted, kind):
         alarm = self.after_timers(alarm_after(alert("a", 0, 30, "e3"), alarm=muted), 70)
