@@ -199,15 +199,18 @@ class ReplicaSet:
             return False, {}
 
     def observed(self) -> list[Member]:
-        """Return the state of all members, including any not in the inventory. Waits for an election to finish."""
+        """Return the state of all members, including any not in the inventory.
+
+        Waits for an election to finish. If there is no set yet, waits for all members, which may still be starting.
+        """
         seen: list[Member] = []
 
         def settled() -> bool:
             seen[:] = self._look() if self._settled() else []
             # The primary may step down, or become too busy to respond, between the two queries above.
             has_primary = any(member.writable for member in seen)
-            no_set_exists = bool(seen) and not any(member.set_name for member in seen)
-            return has_primary or no_set_exists
+            can_initiate = bool(seen) and all(member.reachable and not member.set_name for member in seen)
+            return has_primary or can_initiate
 
         return seen if await_true(settled, self.params["timeout"]) else seen or self._look()
 

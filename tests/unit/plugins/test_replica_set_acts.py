@@ -134,6 +134,17 @@ def test_a_member_that_became_primary_meanwhile_steps_down_before_it_is_removed(
     assert verbs.index("replSetStepDown") < verbs.index("replSetReconfig")
 
 
+@pytest.mark.parametrize(("starts", "reachable"), [(True, [True, True]), (False, [True, False])])
+def test_a_new_set_waits_a_limited_time_for_a_member_that_is_still_starting(starts, reachable):
+    blank = {"isreplicaset": True}
+    site, _server = played({})
+    site.params["timeout"] = 60 if starts else 0.1
+    responses_of_b = iter([{}] * 4)
+    site.hello = lambda address: blank if address == "a:1" else next(responses_of_b, blank if starts else {})
+    site.logs_in = lambda *_who: False
+    assert [member.reachable for member in site.observed()] == reachable
+
+
 def test_admin_creation_succeeds_even_if_its_response_is_lost():
     site, _server = played(
         LEADS, replSetGetStatus=[{}], createUser=[AutoReconnect("closed"), OperationFailure("no", UNAUTHORIZED)]
