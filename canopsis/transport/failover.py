@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import socket
 import time
 from collections.abc import Sequence
 
@@ -20,6 +21,18 @@ def record_failure(broker: Address) -> None:
 
 
 def in_order(brokers: Sequence[Address]) -> list[Address]:
-    """Return the brokers in random order to spread the load, with recently failed ones last."""
-    now = time.monotonic()
-    return sorted(random.sample(brokers, len(brokers)), key=lambda broker: max(now, _suspect_until.get(broker, now)))
+    """Return this host's broker first, the others in random order to spread the load, and recently failed ones last.
+
+    A process that uses its own host's broker neither waits for a lost host, nor has to reconnect when one is lost.
+    """
+    now, this_host = time.monotonic(), _short_name(socket.gethostname())
+
+    def rank(broker: Address) -> tuple[float, bool]:
+        is_remote = _short_name(broker[0]) != this_host
+        return max(now, _suspect_until.get(broker, now)), is_remote
+
+    return sorted(random.sample(brokers, len(brokers)), key=rank)
+
+
+def _short_name(host: str) -> str:
+    return host.partition(".")[0].lower()
