@@ -143,7 +143,7 @@ def read_failovers(host, secret):
     journal = host.check_output("journalctl --unit keepalived --unit haproxy")
     return {
         "database term": site.database(host, secret, "client.admin.command('replSetGetStatus')['term']"),
-        "broker elections": broker_log.count("candidate -> leader"),
+        "broker elections": [line for line in broker_log.splitlines() if "candidate -> leader" in line],
         "moves of the address": journal.count("Entering MASTER STATE"),
         "servers marked down": journal.count(" is DOWN"),
         "programs": site.as_user(host, "pgrep -f '[c]anopsis engine run'"),
@@ -168,7 +168,8 @@ def test_saturated_cores_cause_no_failover_and_no_warning(hosts, pager, key, sec
             threading.Event().wait(1)
 
     assert request("PUT", settings, {"fallback": []}, key=key) == 200
-    assert {name: read_failovers(hosts[name], secret) for name in ALL} == before
+    after = {name: read_failovers(hosts[name], secret) for name in ALL}
+    assert after == before, f"before: {before}\nafter: {after}"
     assert (statuses, list(pager.bodies)) == ({202}, [])
 
 
