@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
-from tests.site import old_program_features, old_program_incidents, old_program_services
+from tests.site import old_program_features, old_program_incidents, old_program_services, old_program_slack
 from tests.site.local_site import HOST, eventually
 
 PASSWORD = "a password of then"
@@ -43,6 +43,7 @@ LISTS = (
     *old_program_features.LISTS,
     *old_program_services.LISTS,
     *old_program_incidents.LISTS,
+    *old_program_slack.LISTS,
 )
 
 
@@ -77,6 +78,7 @@ class Program:
         self.is_first = "/api/v1/users" not in self.paths
         self.seen = {}
         self.saved = {}
+        self.slack = None
 
     def ask(self, method, path, body=None, headers=None):
         """Return status, answer and cookie; with ``headers``, the site's key is left out."""
@@ -141,6 +143,8 @@ class Program:
             self.saved[name] = old_program_services.use_features(self, name)
         if "/api/v1/incidents" in self.paths:
             self.saved[name] |= old_program_incidents.use_features(self, name)
+        if "/api/v1/slack-settings" in self.paths:
+            self.saved[name] |= old_program_slack.use_features(self, name)
         for path, methods in self.paths.items():
             if "get" in methods and "{" not in path:
                 # The site's own events and entities would fill the page.

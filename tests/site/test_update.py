@@ -16,7 +16,7 @@ from http.client import HTTPException
 import pytest
 
 from canopsis.ops.prefix import Prefix
-from tests.site import old_program_incidents, old_program_services
+from tests.site import old_program_incidents, old_program_services, old_program_slack
 from tests.site.local_site import BUILD_SECONDS, LocalSite, eventually, free_ports, run
 from tests.site.old_manual import Reader
 from tests.site.old_program import PASSWORD, Program, check, lost
@@ -25,7 +25,8 @@ from tests.support.checkout import copy_product, extract_release
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 # The first three releases had no version number, so they are named by their database version.
-SCHEMA_1, SCHEMA_6, SCHEMA_10, RELEASE_1_0, RELEASE_1_1 = "82a1854", "7970308", "5e6e166", "fa69a03d", "e276c288"
+SCHEMA_1, SCHEMA_6, SCHEMA_10 = "82a1854", "7970308", "5e6e166"
+RELEASE_1_0, RELEASE_1_1, RELEASE_1_2 = "fa69a03d", "e276c288", "5d020126"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -54,6 +55,12 @@ VARIABLES = {
         "environment_retention": {"events": "60d", "resolved_alarms": "730d"},
         "engines_settings": {"alarm": QUICK},
         "engines_runner": True,
+    },
+    RELEASE_1_2: {
+        "environment_retention": {"events": "60d", "resolved_alarms": "730d"},
+        "engines_settings": {"alarm": QUICK},
+        "engines_runner": True,
+        "engines_partitions": 2,
     },
 }
 FILTERS = [
@@ -280,7 +287,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     assert {name for name, status in answered.items() if status == 202} <= stored
     old.program.log_in("before")
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
-    if old.release in (RELEASE_1_0, RELEASE_1_1):
+    if old.release in (RELEASE_1_0, RELEASE_1_1, RELEASE_1_2):
         # The next test revokes all links, and has the reports summed again.
         old_program_services.assert_report_totals_are_kept(old.program)
         old_program_services.assert_ack_link_works(old.program)
@@ -303,6 +310,7 @@ def test_features_specific_to_the_old_release_survive_the_update(old):
         SCHEMA_10: _check_schema_10,
         RELEASE_1_0: _check_release_1_0,
         RELEASE_1_1: _check_release_1_1,
+        RELEASE_1_2: _check_release_1_2,
     }
     checks[old.release](old)
 
@@ -359,3 +367,11 @@ def _check_release_1_1(old):
     old_program_incidents.assert_incident_continues(old.program)
     old_program_incidents.assert_devices_are_kept(old.program)
     old_program_incidents.assert_open_proposal_is_kept(old.program)
+
+
+def _check_release_1_2(old):
+    """Check that the sixth release's Slack threads and accounts, covered followers and outages still apply."""
+    _check_release_1_1(old)
+    old_program_slack.assert_slack_button_acts_as_the_linked_user(old.program)
+    old_program_slack.assert_covered_port_is_paged_when_its_switch_recovers(old.program)
+    old_program_slack.assert_outage_is_kept(old.program)
