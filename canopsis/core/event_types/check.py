@@ -13,7 +13,7 @@ from canopsis.core.alarms.alert_updates import (
     reported_alerts,
     store_alerts,
 )
-from canopsis.core.alarms.alerts import source_tags, worst
+from canopsis.core.alarms.alerts import firing_alerts, source_tags, worst
 from canopsis.core.alarms.change import (
     Change,
     Draft,
@@ -88,8 +88,8 @@ def is_same(event: Check, alarm: Alarm) -> bool:
     )
 
 
-def _apply_to_alerts(event: Check, alarm: Alarm | None, at: float) -> AlertUpdate:
-    report = Alert(
+def _build_report(event: Check, at: float) -> Alert:
+    return Alert(
         event.alert_fingerprint,
         event.state,
         truncate_message(event.output),
@@ -106,7 +106,23 @@ def _apply_to_alerts(event: Check, alarm: Alarm | None, at: float) -> AlertUpdat
         state_since=at,
         last_seen=at,
     )
+
+
+def _apply_to_alerts(event: Check, alarm: Alarm | None, at: float) -> AlertUpdate:
+    report = _build_report(event, at)
     return apply_report(alarm, report, has_start=event.alert_starts is not None, is_new=event.alert_new)
+
+
+def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
+    """Return the alert of a check that was already applied, with state 0 if the check ended it.
+
+    Return None for a plain check, or if a later check has ended the alert or started it again.
+    """
+    report = _build_report(event, event.timestamp)
+    firing = next((alert for alert in firing_alerts(alarm) if alert.id == report.id), None)
+    if event.state:
+        return firing if alarm.alerts else None
+    return report if event.alert_fingerprint and firing is None else None
 
 
 def open_alarm(event: Check, now: float) -> Change | None:

@@ -14,7 +14,7 @@ from canopsis.core.alarms.alerts import changed_alerts
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, has_future_timestamps
 from canopsis.core.alarms.late_checks import alert_key, is_late, newest_in_alarm
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.check import Check, is_same
+from canopsis.core.event_types.check import Check, find_reported_alert, is_same
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, apply_context
@@ -51,7 +51,7 @@ def apply(
         return None
     earlier_steps = steps_of_event(event.event_id, alarm)
     if alarm is not None and earlier_steps:
-        return Change("repeat", alarm, earlier_steps, frozenset())
+        return build_repeat(event, alarm, earlier_steps)
     if type(event) is Check:
         if newest is None:
             newest = newest_in_alarm(alarm, alert_key(event.entity_id, event.connector, event.alert_fingerprint))
@@ -81,6 +81,12 @@ def apply(
         concerns_all = not change.fields.isdisjoint(_SHARED_BY_ALERTS)
         return structs.replace(change, alerts=changed_alerts(alarm, change.alarm, include_all=concerns_all) or None)
     return structs.replace(change, alerts=()) if alarm is not None and "tags" in change.fields else change
+
+
+def build_repeat(event: Event, alarm: Alarm, steps: tuple[Step, ...]) -> Change:
+    """Return the change that publishes the ``steps`` of a redelivered event again, with the alert that it reported."""
+    alert = find_reported_alert(event, alarm) if type(event) is Check else None
+    return Change("repeat", alarm, steps, frozenset(), alerts=None if alert is None else (alert,))
 
 
 _SHARED_BY_ALERTS = frozenset({"state_lock", "silence", "team", "owner", "infos", "entity_tags", "assignee"})

@@ -16,7 +16,7 @@ from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import UsedIds, digest_of, with_derived_id
 from canopsis.core.events.event import Event
 from canopsis.core.events.slow_clocks import source_time
-from canopsis.core.lifecycle import OPENING, steps_of_event
+from canopsis.core.lifecycle import OPENING, build_repeat, steps_of_event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
 from canopsis.store.alarms import steps as alarm_steps
@@ -86,7 +86,7 @@ class ProcessedEvents:
         for alarm in filter(None, (open_alarm, *reversed(self._alarms[event.entity_id]))):
             archived = (step for step in self._archived_steps.get(alarm.id, ()) if step.e == event.event_id)
             if steps := steps_of_event(event.event_id, alarm) or tuple(archived):
-                return Change("repeat", alarm, steps, frozenset())
+                return build_repeat(event, alarm, steps)
         return None
 
     def _find_in_alarm(self, event: Event, digest: str, alarm: Alarm) -> Event | None:

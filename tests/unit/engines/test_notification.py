@@ -13,8 +13,9 @@ from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch
-from canopsis.store import change_feed, notifications
+from canopsis.store import alarms, change_feed, notifications
 from canopsis.store.mongo.operations import Document, Insert
+from tests.support.memory_store import MemoryStore
 from tests.unit.engines.engines_fakes import NOW, FakeContext, event
 
 SETTINGS = {"url": "http://127.0.0.1/"}
@@ -147,3 +148,11 @@ def test_rule_patterns_can_match_entity_facts():
     chain = Chain(rule(pattern={"infos.owner": "dba"}))
     assert chain.told(check(2, "e1"), **{"component:web": KnownEntity({"owner": "dba"})}) == [("r", ["opened"])]
     assert msgspec.json.decode(chain.written[0]["alert"])["infos"] == {"owner": "dba"}
+
+
+def test_a_rule_for_an_alert_that_joined_still_notifies_if_the_worker_died_after_storing_the_alarm():
+    first, joining = check(2, "e1", alert_fingerprint="disk"), check(2, "e2", alert_fingerprint="lag", tags=["dba"])
+    store = MemoryStore(NOW)
+    store.apply(AlarmEngine(AlarmOptions(), 4).process(Batch([first, joining]), store).write)
+    restarted = Chain(rule("dba", pattern={"tags": "dba"}), alarms=store.ask(alarms.open_alarms, [first.entity_id]))
+    assert [rule_id for rule_id, _ in restarted.told(joining)] == ["dba"]

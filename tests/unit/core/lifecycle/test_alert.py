@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import msgspec
+import pytest
 
 from canopsis.core.alarms.change import Change
 from canopsis.core.event_types.ack import Ack
@@ -72,6 +73,24 @@ def test_redelivered_event_produces_the_same_alert():
     assert again is not None
     assert again.kind == "repeat"
     assert alert_body(again, event) == alert_body(first, event)
+
+
+@pytest.mark.parametrize(
+    ("reports", "redelivered", "expected"),
+    [
+        pytest.param([("disk", 2)], 0, [("disk", 2)], id="it opened the alarm"),
+        pytest.param([("disk", 2), ("load", 1)], 1, [("load", 1)], id="it joined"),
+        pytest.param([("disk", 2), ("load", 1), ("load", 0)], 2, [("load", 0)], id="it ended"),
+        pytest.param([("disk", 2), ("load", 1), ("load", 0)], 1, [], id="it has ended since"),
+        pytest.param([("disk", 2), ("load", 1), ("load", 0), ("load", 1)], 2, [], id="it has fired again since"),
+    ],
+)
+def test_redelivered_check_names_its_alert_unless_that_is_outdated(reports, redelivered, expected):
+    events = [check(state, at, f"e{at}", alert_fingerprint=key) for at, (key, state) in enumerate(reports)]
+    again = apply(events[redelivered], alarm_after(*events), RULES)
+    assert again.kind == "repeat"
+    changed = alert_body(again, events[redelivered]).get("changed_alerts", [])
+    assert [(alert["fingerprint"], alert["state"]) for alert in changed] == expected
 
 
 def test_redelivered_event_reports_its_original_state():
