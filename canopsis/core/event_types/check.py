@@ -125,6 +125,16 @@ def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
     return report if event.alert_fingerprint and firing is None else None
 
 
+def is_current_failure(event: Check, alarm: Alarm) -> bool:
+    """Return whether the alarm still has the failing state and the text that a check reported."""
+    if not event.state:
+        return False
+    if not alarm.alerts:
+        return (event.state, event.output) == (alarm.state, alarm.output)
+    alert = find_reported_alert(event, alarm)
+    return alert is not None and (event.state, truncate_message(event.output)) == (alert.state, alert.output)
+
+
 def open_alarm(event: Check, now: float) -> Change | None:
     if not event.state:
         return None

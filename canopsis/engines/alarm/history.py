@@ -12,6 +12,7 @@ from operator import attrgetter
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
 from canopsis.core.event_types import LOGGED_EVENTS
+from canopsis.core.event_types.check import Check, is_current_failure
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import UsedIds, digest_of, with_derived_id
 from canopsis.core.events.event import Event
@@ -87,6 +88,9 @@ class ProcessedEvents:
             archived = (step for step in self._archived_steps.get(alarm.id, ()) if step.e == event.event_id)
             if steps := steps_of_event(event.event_id, alarm) or tuple(archived):
                 return build_repeat(event, alarm, steps)
+        # A check can change what rules match without adding a step, as when a second alert turns critical.
+        if open_alarm is not None and type(event) is Check and event.event_id in open_alarm.written_by:
+            return build_repeat(event, open_alarm, ()) if is_current_failure(event, open_alarm) else None
         return None
 
     def _find_in_alarm(self, event: Event, digest: str, alarm: Alarm) -> Event | None:

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
+import pytest
 
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.facts import KnownEntity
@@ -150,9 +151,39 @@ def test_rule_patterns_can_match_entity_facts():
     assert msgspec.json.decode(chain.written[0]["alert"])["infos"] == {"owner": "dba"}
 
 
-def test_a_rule_for_an_alert_that_joined_still_notifies_if_the_worker_died_after_storing_the_alarm():
-    first, joining = check(2, "e1", alert_fingerprint="disk"), check(2, "e2", alert_fingerprint="lag", tags=["dba"])
+def restart_after_storing_alarm(events: list[Any], *rules: Document) -> Chain:
+    """Return the chain after a worker has died between storing the alarm and queueing its notifications."""
     store = MemoryStore(NOW)
-    store.apply(AlarmEngine(AlarmOptions(), 4).process(Batch([first, joining]), store).write)
-    restarted = Chain(rule("dba", pattern={"tags": "dba"}), alarms=store.ask(alarms.open_alarms, [first.entity_id]))
-    assert [rule_id for rule_id, _ in restarted.told(joining)] == ["dba"]
+    store.apply(AlarmEngine(AlarmOptions(), 4).process(Batch(events), store).write)
+    return Chain(*rules, alarms=store.ask(alarms.open_alarms, [events[0].entity_id]))
+
+
+def test_a_rule_for_an_alert_that_joined_still_notifies_after_a_crash():
+    events = [check(2, "e1", alert_fingerprint="disk"), check(2, "e2", alert_fingerprint="lag", tags=["dba"])]
+    chain = restart_after_storing_alarm(events, rule("dba", pattern={"tags": "dba"}))
+    assert [rule_id for rule_id, _ in chain.told(events[-1])] == ["dba"]
+
+
+@pytest.mark.parametrize(
+    ("events", "pattern"),
+    [
+        pytest.param(
+            [
+                check(2, "e1", alert_fingerprint="disk"),
+                check(1, "e2", alert_fingerprint="lag", tags=["dba"]),
+                check(2, "e3", alert_fingerprint="lag", tags=["dba"]),
+            ],
+            {"tags": "dba", "state": 2},
+            id="a second alert turns critical",
+        ),
+        pytest.param(
+            [check(2, "e1", output="slow"), check(2, "e2", output="corrupt")], {"output": "corrupt"}, id="a new text"
+        ),
+    ],
+)
+def test_the_sender_learns_after_a_crash_of_a_change_that_added_no_step(events, pattern):
+    chain = restart_after_storing_alarm(events, {"id": "dba", "pattern": pattern, "to": ["pager"]})
+    chain.told(events[-1])
+    (entry,) = chain.feed
+    changes = msgspec.json.decode(entry.document["items"], type=list[AlarmChange])
+    assert [change.matching for change in changes] == [("dba",)]
