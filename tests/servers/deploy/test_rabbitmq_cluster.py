@@ -309,9 +309,10 @@ def test_a_broker_can_be_expelled_while_replicas_on_other_nodes_are_down(brokers
 def test_a_broker_can_be_expelled_when_its_queue_membership_is_stale(brokers):
     first, _, third = brokers.all
     name = f"canopsis_{KEEP}"
-    # The queue's record still lists the broker after this. RabbitMQ 4 repairs the record within five seconds, so
-    # only CANOPSIS_TEST_SERVERS=debian always meets the stale one.
     first.ctl("eval", f"{{ok, _, _}} = ra:remove_member({{'{name}', node()}}, {{'{name}', '{third.node}'}}).")
+    # RabbitMQ 4 corrects the queue's list of members by itself every five seconds, so there it may be correct already.
+    if not uses_khepri():
+        assert third.node in brokers.members(KEEP)
     assert brokers.have(first, expelled=[third.node])["changed"]
     third.ctl("start_app")
     assert brokers.have(first)["changed"]
