@@ -114,9 +114,11 @@ def _apply_to_alerts(event: Check, alarm: Alarm | None, at: float) -> AlertUpdat
 
 
 def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
-    """Return the alert of a check that was already applied, with state 0 if the check ended it.
+    """Find the alert that a redelivered check is about, so that it can be published again.
 
-    Return None for a plain check, or if a later check has ended the alert or started it again.
+    For a failing check, return the alert as it is stored now, or None if it is no longer firing.
+    For an OK check, return the alert with state 0, or None if it is firing again.
+    Return None for a plain check on an alarm that has no alerts.
     """
     report = _build_report(event, event.timestamp)
     firing = next((alert for alert in firing_alerts(alarm) if alert.id == report.id), None)

@@ -84,7 +84,10 @@ def apply(
 
 
 def build_repeat(event: Event, alarm: Alarm, steps: tuple[Step, ...]) -> Change:
-    """Return the change that publishes the ``steps`` of a redelivered event again, with the alert that it reported."""
+    """Rebuild the change of a redelivered event, so that it can be published again. The alarm stays as it is.
+
+    ``steps`` are the history entries that the event added when it was first applied.
+    """
     alert = find_reported_alert(event, alarm) if type(event) is Check else None
     return Change("repeat", alarm, steps, frozenset(), alerts=None if alert is None else (alert,))
 

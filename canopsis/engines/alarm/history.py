@@ -88,7 +88,8 @@ class ProcessedEvents:
             archived = (step for step in self._archived_steps.get(alarm.id, ()) if step.e == event.event_id)
             if steps := steps_of_event(event.event_id, alarm) or tuple(archived):
                 return build_repeat(event, alarm, steps)
-        # A check can change what rules match without adding a step, as when a second alert turns critical.
+        # Some checks add no history entry but still matter to notification rules. For example, a second alert
+        # turns critical while the alarm is already critical.
         if open_alarm is not None and type(event) is Check and event.event_id in open_alarm.written_by:
             return build_repeat(event, open_alarm, ()) if is_current_failure(event, open_alarm) else None
         return None

@@ -181,7 +181,7 @@ def test_a_rule_for_an_alert_that_joined_still_notifies_after_a_crash():
         ),
     ],
 )
-def test_the_sender_learns_after_a_crash_of_a_change_that_added_no_step(events, pattern):
+def test_a_check_without_a_history_entry_still_reaches_the_sender_after_a_crash(events, pattern):
     chain = restart_after_storing_alarm(events, {"id": "dba", "pattern": pattern, "to": ["pager"]})
     chain.told(events[-1])
     (entry,) = chain.feed

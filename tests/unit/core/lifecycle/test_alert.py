@@ -85,7 +85,7 @@ def test_redelivered_event_produces_the_same_alert():
         pytest.param([("disk", 2), ("load", 1), ("load", 0), ("load", 1)], 2, [], id="it has fired again since"),
     ],
 )
-def test_redelivered_check_names_its_alert_unless_that_is_outdated(reports, redelivered, expected):
+def test_redelivered_check_lists_its_alert_unless_a_later_check_reversed_it(reports, redelivered, expected):
     events = [check(state, at, f"e{at}", alert_fingerprint=key) for at, (key, state) in enumerate(reports)]
     again = apply(events[redelivered], alarm_after(*events), RULES)
     assert again.kind == "repeat"
