@@ -51,11 +51,12 @@ class NotificationEngine(Engine):
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event, and queue relevant alarm changes for the notification sender. Raises StoreError."""
         effects = Effects(forward=list(batch.events))
-        alerts = batch.envelope.alerts
-        if not alerts:
+        if not batch.envelope.alerts:
             return effects
         rules = self._rules.current(ctx)
-        changed = [(event, alerts[event.event_id]) for event in batch.events if event.event_id in alerts]
+        # Each change is taken once, because the batch can also have a duplicate of its event.
+        alerts = dict(batch.envelope.alerts)
+        changed = [(event, alerts.pop(event.event_id)) for event in batch.events if event.event_id in alerts]
         if not rules.rules and not self._has_recipients_without_rules(ctx):
             if not any(find_request(event, alert) for event, alert in changed):
                 return effects

@@ -151,8 +151,28 @@ def test_rule_patterns_can_match_entity_facts():
     assert msgspec.json.decode(chain.written[0]["alert"])["infos"] == {"owner": "dba"}
 
 
+@pytest.mark.parametrize(
+    "events",
+    [
+        pytest.param([check(2, "e1"), check(0, "e2")], id="it has recovered since"),
+        pytest.param([check(2, "e1", alert_fingerprint="disk"), check(0, "e2")], id="its alert has ended since"),
+        pytest.param([check(2, "e1"), act("snooze", "e2", duration=60)], id="it was snoozed since"),
+    ],
+)
+def test_a_duplicate_in_the_batch_of_its_original_changes_no_notification(events):
+    rules = rule(), {"id": "page", "pattern": {"state": 2}, "to": ["pager"]}
+    once, twice = Chain(*rules), Chain(*rules)
+    once.told(*events)
+    twice.told(*events, events[0])
+    assert once.written
+    assert (twice.written, twice.feed, twice.rules) == (once.written, once.feed, once.rules)
+
+
 def restart_after_storing_alarm(events: list[Any], *rules: Document) -> Chain:
-    """Return the chain after a worker has died between storing the alarm and queueing its notifications."""
+    """Return the chain after the alarm engine has stored an alarm, and died before it passed on the events.
+
+    This can happen only if the notification engine has a process of its own. Otherwise both share a transaction.
+    """
     store = MemoryStore(NOW)
     store.apply(AlarmEngine(AlarmOptions(), 4).process(Batch(events), store).write)
     return Chain(*rules, alarms=store.ask(alarms.open_alarms, [events[0].entity_id]))
