@@ -110,6 +110,12 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     return AlertUpdate(_replace(alerts, known, repeated), is_worse=is_worse, is_repeat=is_repeat)
 
 
+def find_stored_alert(alerts: Sequence[Alert], report: Alert) -> Alert | None:
+    """Return the stored alert that stands for a reported one: itself, a copy with another key, or an overflow entry."""
+    known = [alert for alert in alerts if _is_same_alert(alert, report)] or find_by_labels(alerts, report)
+    return known[0] if known else alert_overflow.find_entry(alerts, report)
+
+
 def reported_alerts(alarm: Alarm) -> list[Alert]:
     """Return the firing alerts as their sources left them. A lack of events is not one of them."""
     if alarm.silence is not None:

@@ -9,6 +9,7 @@ from canopsis.core.alarms.alert_updates import (
     NEW_ALERT,
     AlertUpdate,
     apply_report,
+    find_stored_alert,
     record_ended_alerts,
     reported_alerts,
     store_alerts,
@@ -121,20 +122,17 @@ def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
     Return None for a plain check on an alarm that has no alerts.
     """
     report = _build_report(event, event.timestamp)
-    firing = next((alert for alert in firing_alerts(alarm) if alert.id == report.id), None)
+    firing = find_stored_alert(firing_alerts(alarm), report)
     if event.state:
         return firing if alarm.alerts else None
     return report if event.alert_fingerprint and firing is None else None
 
 
 def is_current_failure(event: Check, alarm: Alarm) -> bool:
-    """Return whether the alarm still has the failing state and the text that a check reported."""
+    """Return whether a check fails, and the alarm still shows what it reported."""
     if not event.state:
         return False
-    if not alarm.alerts:
-        return (event.state, event.output) == (alarm.state, alarm.output)
-    alert = find_reported_alert(event, alarm)
-    return alert is not None and (event.state, truncate_message(event.output)) == (alert.state, alert.output)
+    return _apply_to_alerts(event, alarm, event.timestamp).is_repeat if alarm.alerts else is_same(event, alarm)
 
 
 def open_alarm(event: Check, now: float) -> Change | None:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
 import msgspec
 import pytest
 
+from canopsis.core.alarms.alert_overflow import MAX_ALERTS
+from canopsis.core.alarms.labels import fingerprint_of
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.facts import KnownEntity
 from canopsis.core.notifications.paging.changes import AlarmChange
@@ -15,11 +18,13 @@ from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch
 from canopsis.store import alarms, change_feed, notifications
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.operations import Document, Insert
 from tests.support.memory_store import MemoryStore
 from tests.unit.engines.engines_fakes import NOW, FakeContext, event
 
 SETTINGS = {"url": "http://127.0.0.1/"}
+LAG = {"alertname": "Lag"}
 
 
 def rule(name: str = "r", *on: str, **fields: Any) -> Document:
@@ -52,6 +57,10 @@ class Chain:
         ]
         return [(notification["rule"], notification["happened"]) for notification in self.written]
 
+    def queued_changes(self) -> list[AlarmChange]:
+        (entry,) = self.feed
+        return msgspec.json.decode(entry.document["items"], type=list[AlarmChange])
+
 
 def check(state: int, name: str, **fields: Any) -> Any:
     return event(state=state, event_id=name, **fields)
@@ -76,9 +85,7 @@ def test_a_delayed_check_is_compared_with_the_start_of_its_maintenance_window():
     chain = Chain({"id": "r", "pattern": {"component": "web"}, "to": ["pager"]})
     chain.ctx.rules_of["maintenance-window"] = [{"id": "w", "hosts": ["web"], "type": "pause", "start": start}]
     chain.told(check(2, "e1", timestamp=NOW - 3600), check(1, "e2", timestamp=NOW - 500))
-    (entry,) = chain.feed
-    changes = msgspec.json.decode(entry.document["items"], type=list[AlarmChange])
-    assert [change.predates_window for change in changes] == [True, False]
+    assert [change.predates_window for change in chain.queued_changes()] == [True, False]
 
 
 def test_alarm_with_the_test_tag_sends_no_notification():
@@ -175,7 +182,9 @@ def restart_after_storing_alarm(events: list[Any], *rules: Document) -> Chain:
     """
     store = MemoryStore(NOW)
     store.apply(AlarmEngine(AlarmOptions(), 4).process(Batch(events), store).write)
-    return Chain(*rules, alarms=store.ask(alarms.open_alarms, [events[0].entity_id]))
+    chain = Chain(*rules, alarms=store.ask(alarms.open_alarms, [events[0].entity_id]))
+    chain.ctx.older_steps = partial(alarm_steps.steps_of_events, store)
+    return chain
 
 
 def test_a_rule_for_an_alert_that_joined_still_notifies_after_a_crash():
@@ -199,11 +208,36 @@ def test_a_rule_for_an_alert_that_joined_still_notifies_after_a_crash():
         pytest.param(
             [check(2, "e1", output="slow"), check(2, "e2", output="corrupt")], {"output": "corrupt"}, id="a new text"
         ),
+        pytest.param(
+            [check(1, "e1", output="slow"), act("changestate", "e2", state=2), check(1, "e3", output="corrupt")],
+            {"output": "corrupt"},
+            id="a new text while the state is set by hand",
+        ),
+        pytest.param(
+            [
+                check(2, "e1", alert_fingerprint="disk"),
+                check(1, "e2", alert_fingerprint="lag", alert_labels=LAG, tags=["dba"]),
+                check(2, "e3", alert_fingerprint=fingerprint_of(LAG), alert_labels=LAG, tags=["dba"]),
+            ],
+            {"tags": "dba", "state": 2},
+            id="an alert turns critical under another key",
+        ),
+        pytest.param(
+            [
+                *(check(2, f"e{number}", alert_fingerprint=f"disk{number}") for number in range(MAX_ALERTS)),
+                check(1, "warning", alert_fingerprint="lag", tags=["dba"]),
+                check(2, "critical", alert_fingerprint="lag", tags=["dba"]),
+            ],
+            {"tags": "dba", "state": 2},
+            id="an alert in the overflow entry turns critical",
+        ),
     ],
 )
 def test_a_check_without_a_history_entry_still_reaches_the_sender_after_a_crash(events, pattern):
-    chain = restart_after_storing_alarm(events, {"id": "dba", "pattern": pattern, "to": ["pager"]})
-    chain.told(events[-1])
-    (entry,) = chain.feed
-    changes = msgspec.json.decode(entry.document["items"], type=list[AlarmChange])
-    assert [change.matching for change in changes] == [("dba",)]
+    paging = {"id": "dba", "pattern": pattern, "to": ["pager"]}
+    undisturbed, restarted = Chain(paging), restart_after_storing_alarm(events, paging)
+    undisturbed.told(*events)
+    restarted.told(events[-1])
+    (change,) = restarted.queued_changes()
+    assert change.matching == ("dba",)
+    assert list(change.alerts) == [alert for alert in undisturbed.queued_changes()[-1].alerts if alert.state]
