@@ -31,7 +31,7 @@ COMMITS = {
     "schema-10": "5e6e166",
     "1.0.0": "fa69a03d",
     "1.1.0": "e276c288",
-    "1.2.0": "d6d7fb98",
+    "1.2.0": "ed3ede1c",
 }
 """The commit of each release. Those before 1.0.0 have no number, and are named after their database version."""
 
