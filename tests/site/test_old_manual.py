@@ -22,6 +22,10 @@ WIDENED = {
     *("environment_source", "environment_manage_user"),
     # It differs only with engines_runner, which is off by default.
     "engines_running",
+    # It differs only with canopsis_site_name, which earlier inventories do not set.
+    "webserver_url",
+    # It listed Debian 12 and 13, and now accepts any system.
+    "preflight_systems",
     # docs/upgrade.md has a step for each.
     *("engines_chain", "mongodb_listen"),
 }
