@@ -63,7 +63,9 @@ def save_objects(program, name):
         save_object(program, kind, name, fields)
     for kind in ("tables", "event-filters", "mappers", "notification-rules", "roles"):
         [stored] = program.call("GET", f"{kind}/{name}")
-        program.call("PUT", kind, {"data": [stored]})
+        # Releases up to 1.1.0 reject the read-only fields of the first item. Every release rejects the second.
+        for item in (stored, {"id": name, "no_such_field": 1}):
+            program.call("PUT", kind, {"data": [item]})
     program.call("POST", "maintenance-windows/preview", objects["maintenance-windows"])
     program.call("POST", f"receivers/{name}/test")
 
