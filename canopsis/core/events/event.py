@@ -15,6 +15,9 @@ from canopsis.core.subject import SourceType
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
 """The event fields that only Canopsis sets, never a source."""
 
+PROVE_CONNECTOR = "canopsis-prove"
+"""The connector of the events that ``canopsis prove`` sends. Some are late or repeated on purpose."""
+
 SOURCE_ALARM_AUTHOR = "canopsis source health"
 """Marks the checks that raise the alarm of a source. They carry the source's name, but it did not send them."""
 

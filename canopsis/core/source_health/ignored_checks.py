@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types.check import Check
+from canopsis.core.events.event import PROVE_CONNECTOR
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.source_health.observations import Observation
 from canopsis.core.status import WEIGHTS
@@ -38,7 +39,8 @@ class IgnoredChecks:
     ) -> Observation:
         """Describe a check that left ``alarm``, the open alarm of its entity, unchanged."""
         source = check.connector, check.connector_name
-        is_hidden = bool(check.state and check.state_type) and not _is_shown(check, alarm)
+        is_failure = bool(check.state and check.state_type) and check.connector != PROVE_CONNECTOR
+        is_hidden = is_failure and not _is_shown(check, alarm)
         if outcome == "late":
             lag = max(0, round(now - check.timestamp))
             reason = f"It was {text_of(lag)} old on arrival, and a newer check had already been processed."

@@ -9,13 +9,13 @@ import msgspec
 
 from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SilenceTimeout
-from canopsis.core.events.event import Event
+from canopsis.core.events.event import PROVE_CONNECTOR, Event
 from canopsis.store.entities import timers as entity_timers
 from canopsis.store.mongo.operations import Document, Operation
 
 Source = tuple[str, str]
 
-_OWN_CONNECTORS = ("canopsis", "canopsis-prove", "Engine")
+_OWN_CONNECTORS = ("canopsis", PROVE_CONNECTOR, "Engine")
 _CHECK_COMMAND = ("canopsis", "check")
 
 

@@ -9,6 +9,7 @@ from canopsis.core.source_health import ignored_checks
 from canopsis.core.source_health.ignored_checks import IgnoredChecks
 from canopsis.core.source_health.observations import SourceSample, observe_dead_letter, observe_unprocessed
 from canopsis.core.source_health.report import describe_loss
+from canopsis.prove import plan
 from canopsis.runtime.contract import encode
 
 
@@ -59,6 +60,7 @@ def test_samples_hide_secrets(secret):
         pytest.param("late", 0.1, 3600, {}, False, id="a backlog"),
         pytest.param("late", 5, 2, {}, False, id="overtaken"),
         pytest.param("late", 5, 3600, {"state": 0}, False, id="no failure"),
+        pytest.param("late", 5, 3600, {"connector": plan.CONNECTOR}, False, id="late on purpose, by canopsis prove"),
         pytest.param("repeated", 5, 0, {}, False, id="each redelivered once"),
     ],
 )
