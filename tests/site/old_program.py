@@ -300,7 +300,9 @@ class Program:
     def documents(self):
         """Return what ``use("before")`` has stored, as the API shows it, by list and id."""
         documents_by_path = {}
-        for query in filter(self.documented, LISTS):
+        for query in LISTS:
+            if "get" not in self.paths.get(self.documented(query), ()):
+                continue
             path = query.partition("?")[0]
             for document in self._list_all(f"{query}&limit=1000"):
                 if path == "metrics":
