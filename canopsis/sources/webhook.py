@@ -101,8 +101,9 @@ def with_valid_names(event: Raw, source_name: str) -> Raw:
             name = name_of(shorten_name(replace_controls(name))) or None
         repaired[field_name] = default if name is None else name
     if repaired["resource"] is None:
-        del repaired["resource"]
         repaired.pop("source_type", None)
+        if "resource" not in event:
+            del repaired["resource"]
     return repaired
 
 
