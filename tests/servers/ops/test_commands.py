@@ -194,7 +194,10 @@ def test_commands_work_with_an_api_key_that_has_only_the_operator_role(full_site
     with key_of_commands(full_site, key):
         full_site.run("send_event", "--component", "web7", "--state", "2")
         eventually(lambda: full_site.alarms_of("web7"))
-        assert full_site.run("main", "status").endswith("all is well\n")
+        status = full_site.json("main", "status")
+        assert {engine["process"] for engine in status["api"]["engines"]} == {"cleaner", "worker"}
+        # Other tests have sent invalid failures to this site, and it rightly warns of those.
+        assert [problem for problem in status["problems"] if not problem.endswith("see: canopsis sources")] == []
         done = full_site.host.command("main", "dead-letters", "replay", letter["_id"])
     assert done.returncode == 1
     assert "admin" in done.stdout + done.stderr
