@@ -26,7 +26,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 # The first three releases had no version number, so they are named by their database version.
 SCHEMA_1, SCHEMA_6, SCHEMA_10 = "82a1854", "7970308", "5e6e166"
-RELEASE_1_0, RELEASE_1_1, RELEASE_1_2 = "fa69a03d", "e276c288", "a8726a77"
+RELEASE_1_0, RELEASE_1_1, RELEASE_1_2 = "fa69a03d", "e276c288", "3ccef321"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 

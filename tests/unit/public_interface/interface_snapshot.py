@@ -31,7 +31,7 @@ COMMITS = {
     "schema-10": "5e6e166",
     "1.0.0": "fa69a03d",
     "1.1.0": "e276c288",
-    "1.2.0": "a8726a77",
+    "1.2.0": "3ccef321",
 }
 """The commit of each release. Those before 1.0.0 have no number, and are named after their database version."""
 
