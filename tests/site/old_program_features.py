@@ -1,8 +1,10 @@
 """Calls the routes that release 5e6e166 added, and leaves something of each kind stored."""
 
+import time
 from datetime import UTC, datetime, timedelta
 from urllib.parse import quote
 
+from canopsis.store.live_rules import POLL_SECONDS
 from tests.site.local_site import HOST, eventually
 
 LISTS = (
@@ -109,6 +111,8 @@ def group_and_notify(program, name):
     escalation = [{"after": "1d", "to": [f"contact:{name}"]}]
     rule = {"pattern": {"component": host}, "to": [f"rota:{name}"], "after": "5s", "escalate": escalation}
     program.call("PUT", f"notification-rules/{name}-page", rule)
+    # Without the rule, the events below would have no decisions in their trails.
+    time.sleep(POLL_SECONDS)  # noqa: TID251 - no route shows when the worker's cache of rules expires
     cause, follower, other = (program.alarm(host, resource) for resource in ("cause", "follower", "other"))
 
     def act(alarm, action, **body):
