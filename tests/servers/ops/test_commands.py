@@ -33,6 +33,8 @@ from tests.support.servers import HOST, eventually, free_port
 
 pytestmark = pytest.mark.long
 
+OPERATOR = {"name": "commands", "role": "operator", "authkey": 64 * "f"}
+
 _MODULE = """
 import json, sys
 import canopsis_user
@@ -81,6 +83,15 @@ def test_status_reports_a_healthy_site_with_its_programs_and_engines(full_site):
     assert {program["program"] for program in told["programs"]} == {"engine-cleaner", "engine-worker", "webserver"}
     assert {engine["process"] for engine in told["api"]["engines"]} == {"cleaner", "worker"}
     assert full_site.run("main", "status").endswith("all is well\n")
+
+
+def test_status_works_with_an_api_key_that_has_only_the_operator_role(full_site):
+    """This must run before the tests that send invalid events, because the status then warns of those."""
+    assert [have_user(full_site, **OPERATOR)["changed"] for _ in range(2)] == [True, False]
+    with key_of_commands(full_site, OPERATOR["authkey"]):
+        status = full_site.json("main", "status")
+        assert {engine["process"] for engine in status["api"]["engines"]} == {"cleaner", "worker"}
+        assert full_site.run("main", "status").endswith("all is well\n")
 
 
 def test_a_check_opens_an_alarm_and_closes_it(full_site):
@@ -187,17 +198,11 @@ def have_user(site: Site, **wanted: str) -> dict[str, object]:
 
 
 def test_commands_work_with_an_api_key_that_has_only_the_operator_role(full_site):
-    key = 64 * "f"
-    wanted = {"name": "commands", "role": "operator", "authkey": key}
-    assert [have_user(full_site, **wanted)["changed"] for _ in range(2)] == [True, False]
+    have_user(full_site, **OPERATOR)
     (letter, *_) = full_site.json("main", "dead-letters", "list")
-    with key_of_commands(full_site, key):
+    with key_of_commands(full_site, OPERATOR["authkey"]):
         full_site.run("send_event", "--component", "web7", "--state", "2")
         eventually(lambda: full_site.alarms_of("web7"))
-        status = full_site.json("main", "status")
-        assert {engine["process"] for engine in status["api"]["engines"]} == {"cleaner", "worker"}
-        # Other tests have sent invalid failures to this site, and it rightly warns of those.
-        assert [problem for problem in status["problems"] if not problem.endswith("see: canopsis sources")] == []
         done = full_site.host.command("main", "dead-letters", "replay", letter["_id"])
     assert done.returncode == 1
     assert "admin" in done.stdout + done.stderr
