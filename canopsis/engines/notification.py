@@ -54,7 +54,7 @@ class NotificationEngine(Engine):
         if not batch.envelope.alerts:
             return effects
         rules = self._rules.current(ctx)
-        # Each change is taken once, because the batch can also have a duplicate of its event.
+        # A batch can contain the same event twice. ``pop`` makes sure that only its first copy notifies.
         alerts = dict(batch.envelope.alerts)
         changed = [(event, alerts.pop(event.event_id)) for event in batch.events if event.event_id in alerts]
         if not rules.rules and not self._has_recipients_without_rules(ctx):

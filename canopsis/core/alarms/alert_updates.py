@@ -111,7 +111,10 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
 
 
 def find_stored_alert(alerts: Sequence[Alert], report: Alert) -> Alert | None:
-    """Return the stored alert that stands for a reported one: itself, a copy with another key, or an overflow entry."""
+    """Find where an alarm has stored a reported alert.
+
+    Look for the same key first, then for the same labels, then in the entries that merge alerts beyond ``MAX_ALERTS``.
+    """
     known = [alert for alert in alerts if _is_same_alert(alert, report)] or find_by_labels(alerts, report)
     return known[0] if known else alert_overflow.find_entry(alerts, report)
 

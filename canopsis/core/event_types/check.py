@@ -129,7 +129,7 @@ def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
 
 
 def is_current_failure(event: Check, alarm: Alarm) -> bool:
-    """Return whether a check fails, and the alarm still shows what it reported."""
+    """Return whether a check reports a failure, and applying it again would not change the alarm."""
     if not event.state:
         return False
     return _apply_to_alerts(event, alarm, event.timestamp).is_repeat if alarm.alerts else is_same(event, alarm)

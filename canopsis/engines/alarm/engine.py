@@ -327,7 +327,8 @@ class AlarmEngine(Engine):
             if type(own) is Check and not history.logged.get(own.event_id):
                 self._order.record(own, now)
             repeat_change = history.repeat_change(own, alarm)
-            # If the original is in this batch, its message is not lost, and is more exact than a rebuilt one.
+            # If this batch also has the event's first copy, keep that copy's message. The rebuilt message would
+            # replace it, and would show the alarm as later events left it.
             if repeat_change is not None and own.event_id not in effects.envelope.alerts:
                 _publish_alert(repeat_change, own, effects)
             return _with_outcome(own, alarm, repeat_change)
