@@ -60,7 +60,8 @@ def test_another_host_can_back_up_after_the_backup_host_is_lost_under_load(
     posting = Posting(hosts["site3"], f"flow-{int(time.time())}", secrets["webserver_admin_authkey"], ALL, 0.1)
 
     def back_up() -> None:
-        run = mishaps.lose_during(*FLOW.backing_up(), task="Take the backup", name="site1")
+        # A heading appears when its task has ended, so this one means that the backup is starting.
+        run = mishaps.lose_during(*FLOW.backing_up(), task="Create a private folder", name="site1")
         assert run.code != 0 and "site1 stopped answering" in run.output, run.output
         plays.succeed(*FLOW.backing_up())
 
