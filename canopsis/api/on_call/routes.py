@@ -15,7 +15,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.paging import After, take_page
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
-from canopsis.api.on_call import absences, calendars, holidays
+from canopsis.api.on_call import absences, calendars, holidays, shift_list
 from canopsis.api.on_call.rotas import (
     ROTAS,
     change_overrides,
@@ -29,7 +29,7 @@ from canopsis.api.on_call.rotas import (
 from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids
 from canopsis.api.rules.crud import MAX_RULE_BYTES
 from canopsis.core.notifications import readiness
-from canopsis.core.on_call import overrides, shifts
+from canopsis.core.on_call import overrides
 from canopsis.core.on_call.calendar_import import EventImportResult
 from canopsis.core.on_call.covers import AbsenceCover
 from canopsis.core.on_call.duty import Duty, Person, duty_of
@@ -37,7 +37,6 @@ from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.on_call.rota import OnCallPosition, Override
 from canopsis.core.parameters import integer, moment
 from canopsis.core.rules.rule import Time
-from canopsis.core.schedules.schedule import YEARS
 from canopsis.errors import InputError, RequestError
 from canopsis.formats.holidays import ImportedHoliday
 from canopsis.store import inactive_contacts, on_call_readiness
@@ -46,8 +45,6 @@ from canopsis.store.rules import RuleQuery
 
 resource = Resource("on_call", service="on_call")
 
-_DAY = 86_400
-_MAX_TIMESTAMP = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
 _PATH = f"{ROTAS.path}/<{ROTAS.thing.segment}>"
 _NOT_FOUND = {404: ROTAS.thing.none}
 _CONFLICT = {409: "Other requests changed the rota at the same time: retry."}
@@ -60,28 +57,11 @@ class DutyQuery(RuleQuery, frozen=True):
     at: Annotated[float | None, moment("Who is on call at this time; default: now.")] = None
 
 
-class ShiftQuery(msgspec.Struct, frozen=True):
-    """Selects the time range and the maximum number of shifts to list."""
-
-    since: Annotated[float | None, moment("From this time; default: now.")] = msgspec.field(name="from", default=None)
-    until: Annotated[float | None, moment("To this time, at most 366 days later; default: 28 days later.")] = (
-        msgspec.field(name="to", default=None)
-    )
-    limit: Annotated[int, integer("Maximum number of shifts; `exact` is false if there are more.", 1, 10_000)] = 1000
-    after: After = 0
-
-
 class PeopleQuery(msgspec.Struct, frozen=True):
     """Limits the list of people."""
 
     limit: Annotated[int, integer("Maximum number of people.", 1, 10_000)] = 1000
     after: After = 0
-
-
-class NamedShift(shifts.Shift, frozen=True):
-    """An on-call shift, or a gap in which nobody is on call. Times are seconds since the epoch."""
-
-    names: Annotated[list[str], Meta(description="The names of `contacts`.")]
 
 
 class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -105,7 +85,7 @@ class ShownOverride(Override, kw_only=True, frozen=True):
 
 @resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty, bounded=True)
 def list_on_call(call: Call) -> Response:
-    at = _time(call, call.query.at, "at")
+    at = shift_list.time_or_now(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
     rotas = [rota_with_absences(call, item) for item in page.data if "unusable" not in item]
     names = names_of(call, (name for rota in rotas for name in rota.contacts(at)))
@@ -170,25 +150,13 @@ resource.delete(
 )(absences.remove_absence)
 
 
-@resource.get(f"{_PATH}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
-def list_shifts(call: Call) -> Response:
-    query: ShiftQuery = call.query
-    since = _time(call, query.since, "from")
-    until = since + 28 * _DAY if query.until is None else query.until
-    if not since <= until <= since + 366 * _DAY:
-        allowed = "a time after from, at most 366 days later"
-        advice = "Choose a time within 366 days after 'from'"
-        raise InputError("to", until, allowed, problem="{value} is out of range", advice=advice)
-    rota = rota_with_absences(call, ROTAS.thing.find(call))
-    page, listed = take_page(shifts.between(rota, since, until), after=query.after, limit=query.limit)
-    names = names_of(call, rota.contacts())
-    data = [
-        NamedShift(
-            shift.start, shift.stop, shift.contacts, shift.reason, [names.get(one, one) for one in shift.contacts]
-        )
-        for shift in listed
-    ]
-    return page_of(page, data)
+resource.get(
+    f"{_PATH}/shifts",
+    "List the shifts and gaps of a rota.",
+    query=shift_list.ShiftQuery,
+    answer=shift_list.NamedShift,
+    **_OF_ROTA,
+)(shift_list.list_shifts)
 
 
 @resource.get(
@@ -295,12 +263,6 @@ resource.post(
     answer=ImportedHoliday,
     answers={200: "The holidays of this year and later."},
 )(holidays.convert_holidays)
-
-
-def _time(call: Call, given: float | None, field: str) -> float:
-    if given is not None and given >= _MAX_TIMESTAMP:
-        raise InputError(field, given, f"a time before {YEARS[-1]}")
-    return call.now if given is None else given
 
 
 def _show_override(override: Override, *, absence: str = "", warnings: tuple[str, ...] = ()) -> ShownOverride:
