@@ -10,6 +10,7 @@ from msgspec import UNSET, UnsetType
 
 from canopsis.core.entities import scope, selection
 from canopsis.core.entities.scope import Scope
+from canopsis.core.references.fields import RIGHT, SEARCH, refers_to
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
@@ -38,7 +39,7 @@ _Perimeter = Annotated[
     list[str], msgspec.Meta(description="The scope, one per line: COMPONENT or COMPONENT/RESOURCE, * for any text.")
 ]
 _Facts = Annotated[
-    list[str],
+    list[Annotated[str, refers_to(SEARCH)]],
     msgspec.Meta(
         description="The scope by facts, one search per line, as in team:network infos.site:paris.",
         max_length=MAX_FACTS,
@@ -54,7 +55,7 @@ class Role(ConfigObject, kw_only=True):
     """
 
     rights: Annotated[
-        list[str],
+        list[Annotated[str, refers_to(RIGHT)]],
         msgspec.Meta(
             description="One per line: RESOURCE:VERB, as in alarms:act or *:read.", min_length=1, max_length=MAX_RIGHTS
         ),

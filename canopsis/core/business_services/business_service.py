@@ -19,6 +19,7 @@ from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST, business_servi
 from canopsis.core.entities.silence_rule import check_team
 from canopsis.core.facts import FACTS
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.references.fields import PATTERN, BusinessServiceId, TeamId, refers_to
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
 from canopsis.core.status import STATES
 from canopsis.core.subject import NAMES as SUBJECT_NAMES
@@ -73,9 +74,11 @@ class Member(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defa
 
     entity: Annotated[str, Meta(description="A host or a service, such as db1 or db1/postgres.")] = ""
     pattern: Annotated[
-        dict[str, Any], Meta(title="Conditions", description="Every host and service that meets these conditions.")
+        dict[str, Any],
+        Meta(title="Conditions", description="Every host and service that meets these conditions."),
+        refers_to(PATTERN),
     ] = {}
-    business_service: Annotated[str, Meta(description="The id of another business service.")] = ""
+    business_service: Annotated[BusinessServiceId, Meta(description="Another business service.")] = ""
     weight: Annotated[float, Meta(description="It counts as this many members.", gt=0, le=1_000_000)] = 1
     states: Annotated[
         dict[StateName, StateName], Meta(description="States that count as another one here, as in critical: warning.")
@@ -126,7 +129,7 @@ class BusinessService(ConfigObject, kw_only=True):
     importance: Annotated[
         int, Meta(description="Added to the impact of each member's alarm, from 1 to 100.", ge=1, le=100)
     ] = 1
-    team: Annotated[str, Meta(description="The team of its alarm.")] = ""
+    team: Annotated[TeamId, Meta(description="The team of its alarm.")] = ""
     sla: Annotated[Sla | None, Meta(title="SLA", description="The promised availability.")] = None
 
     @property

@@ -14,6 +14,7 @@ from canopsis.core.computed_metrics.formula import MAX_LENGTH, RESERVED, NoValue
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.silence_rule import check_team
 from canopsis.core.events.perfdata import MAX_UNIT, PerfData, Range, is_normalised
+from canopsis.core.references.fields import PATTERN, TeamId, refers_to
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.status import STATES
@@ -38,7 +39,9 @@ class MetricInput(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit
     metric: Annotated[str, Meta(description="The name of the metric.", min_length=1, max_length=MAX_NAME)]
     entity: Annotated[str, Meta(description="The host or service that has it, such as web1/http.")] = ""
     pattern: Annotated[
-        dict[str, Any], Meta(title="Conditions", description="Or else: every host and service that meets these.")
+        dict[str, Any],
+        Meta(title="Conditions", description="Or else: every host and service that meets these."),
+        refers_to(PATTERN),
     ] = {}
     aggregate: Annotated[
         Literal["last", "avg", "min", "max", "sum"], Meta(description="Makes one value of each entity's recent ones.")
@@ -80,7 +83,7 @@ class ComputedMetric(ConfigObject, kw_only=True):
     ] = "unknown"
     every: Annotated[Duration, duration("The time between two evaluations.")] = "1m"
     window: Annotated[Duration, duration("Values that are older than this are not used.")] = "5m"
-    team: Annotated[str, Meta(description="The team of its alarm.")] = ""
+    team: Annotated[TeamId, Meta(description="The team of its alarm.")] = ""
 
     @property
     def entity_id(self) -> str:

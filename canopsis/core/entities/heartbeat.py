@@ -9,6 +9,7 @@ from msgspec import Meta
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.silence import SilenceTimeout, Timetable
 from canopsis.core.entities.silence_rule import AlarmState, check_team
+from canopsis.core.references.fields import TeamId
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.cron import check_cron
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
@@ -41,7 +42,7 @@ class Heartbeat(ConfigObject, kw_only=True):
     component: Annotated[str, Meta(description="The host that the alarm belongs to.", max_length=128)] = HOST
     state: AlarmState = 2
     team: Annotated[
-        str, Meta(description="The team of its alarm, unless its host or service has a team of its own.")
+        TeamId, Meta(description="The team of its alarm, unless its host or service has a team of its own.")
     ] = ""
     enabled: Annotated[bool, Meta(description="Turn it off to accept calls without expecting them.")] = True
 

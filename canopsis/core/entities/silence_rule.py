@@ -8,6 +8,7 @@ from msgspec import Meta
 
 from canopsis.core.entities.silence import SilenceTimeout
 from canopsis.core.facts import INFOS, KnownEntity, subject_of
+from canopsis.core.references.fields import TeamId
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.rules.table import Tables
@@ -32,7 +33,7 @@ class SilenceRule(Rule, kw_only=True):
     watch: Annotated[Literal["host", "service", "source"], Meta(description=_WATCH_DESCRIPTION)] = "host"
     after: Annotated[Duration, duration(f"The longest silence that is normal, or {NEVER} for no alarm.")]
     state: AlarmState = 2
-    team: Annotated[str, Meta(description="The team of the watched hosts and services that have none.")] = ""
+    team: Annotated[TeamId, Meta(description="The team of the watched hosts and services that have none.")] = ""
 
     def check(self) -> None:
         super().check()

@@ -9,6 +9,7 @@ import msgspec
 
 from canopsis.core.event_filter.draft import EventDraft, Target
 from canopsis.core.matching import regex
+from canopsis.core.references.fields import FIELD_VALUE, refers_to
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, shorten
@@ -37,7 +38,7 @@ class SetAction(_Action, tag="set"):
     """Sets ``field`` to ``value``."""
 
     field: TargetField
-    value: Annotated[Any, msgspec.Meta(description="Its new value.")]
+    value: Annotated[Any, msgspec.Meta(description="Its new value."), refers_to(FIELD_VALUE)]
 
     def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         target, value = Target(self.field, f"{where}.field"), self.value
@@ -174,7 +175,7 @@ class LookupAction(_Action, tag="lookup"):
     A missing row or column makes the rule fail, unless ``optional`` is set.
     """
 
-    table: Annotated[str, msgspec.Meta(description="The id of the table.")]
+    table: Annotated[str, msgspec.Meta(description="The id of the table."), refers_to("table")]
     key: Annotated[str, msgspec.Meta(description="The key of the row, a template such as {{ component }}.")]
     fields: Annotated[
         Pairs,

@@ -12,6 +12,7 @@ from msgspec import Meta
 from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.pattern import Matcher, Reader
+from canopsis.core.references.fields import PATTERN, refers_to
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.rules.table import Tables
@@ -40,6 +41,7 @@ class GroupingRule(Rule, kw_only=True):
         dict[str, Any],
         Meta(description="The conditions that the cause meets.", extra_json_schema={"format": "x-pattern"}),
         _shown_when_by("cause"),
+        refers_to(PATTERN),
     ] = msgspec.field(default_factory=dict)
     same: Annotated[
         list[str],

@@ -15,6 +15,7 @@ from canopsis.core.alarms.fields import ALERT_PATHS
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.facts import BUSINESS_SERVICES
 from canopsis.core.matching.pattern import fields_in
+from canopsis.core.references.fields import PATTERN, BusinessServiceId, refers_to
 from canopsis.core.rules.rule import ID, Rule, Time
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.schedules.schedule import Period
@@ -44,14 +45,16 @@ class MaintenanceWindow(Rule, kw_only=True):
         list[str], Meta(description="Covers exactly these hosts and services, one id per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
     business_services: Annotated[
-        list[str], Meta(description="Covers these business services, one id per line.", max_length=1000)
+        list[BusinessServiceId], Meta(description="Covers these business services.", max_length=1000)
     ] = msgspec.field(default_factory=list)
     with_members: Annotated[
         bool,
         Meta(description="Also covers all their members.", extra_json_schema={"x-with": "business_services"}),
     ] = True
     pattern: Annotated[
-        dict[str, Any], Meta(title="Conditions", description="Also covers whatever meets all these conditions.")
+        dict[str, Any],
+        Meta(title="Conditions", description="Also covers whatever meets all these conditions."),
+        refers_to(PATTERN),
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None

@@ -51,6 +51,11 @@ class MapperTest(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_
 class Mapper(Rule, kw_only=True):
     """Converts the JSON payloads of another tool into events, if they match the pattern."""
 
+    # The conditions are on another tool's payload, so a team in them is no reference.
+    pattern: Annotated[
+        dict[str, Any],
+        msgspec.Meta(title="Conditions", description="The rule applies when all conditions are true."),
+    ]
     sources: Annotated[
         list[str],
         msgspec.Meta(

@@ -10,6 +10,7 @@ from msgspec import Meta
 
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, account_contact_id, address_of
 from canopsis.core.push import SERVICE_PATTERN
+from canopsis.core.references.fields import Recipient
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
@@ -34,7 +35,7 @@ class NotificationSettings(ConfigObject, kw_only=True):
         ),
     ] = ""
     fallback: Annotated[
-        list[str],
+        list[Recipient],
         Meta(
             description="Who is notified when a rule reaches nobody, or Canopsis is down. "
             "Empty: whoever is on call in any rota, and then the administrators. "

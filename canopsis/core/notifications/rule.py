@@ -24,6 +24,7 @@ from canopsis.core.notifications.recipients.directory import alarm_roles
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.write_back import NOTIFIER_PREFIX, WRITE_BACK, wants_acknowledgement
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
+from canopsis.core.references.fields import NOTIFIER_SETTINGS, Recipient, refers_to
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
@@ -48,7 +49,9 @@ class Escalation(msgspec.Struct, forbid_unknown_fields=True):
     """Who is notified next if nobody acknowledges."""
 
     after: Annotated[Duration, duration("The delay after the previous message.")]
-    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
+    to: Annotated[
+        list[Recipient], msgspec.Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)
+    ]
 
 
 class NotificationRule(Rule, kw_only=True):
@@ -65,8 +68,8 @@ class NotificationRule(Rule, kw_only=True):
         # The JSON schema omits defaults from a factory, so the console's form would have nothing selected.
         msgspec.Meta(extra_json_schema={"default": [*DEFAULT_ON]}),
     ] = msgspec.field(default_factory=lambda: [*DEFAULT_ON])
-    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES_DESCRIPTION, max_length=MAX_ADDRESSES)] = msgspec.field(
-        default_factory=list
+    to: Annotated[list[Recipient], msgspec.Meta(description=ADDRESSES_DESCRIPTION, max_length=MAX_ADDRESSES)] = (
+        msgspec.field(default_factory=list)
     )
     after: Annotated[
         Duration, duration("Notify only if the problem lasts this long. Grouping looks for its cause meanwhile.")
@@ -79,9 +82,9 @@ class NotificationRule(Rule, kw_only=True):
         list[Escalation], msgspec.Meta(description="Who is notified next if nobody acknowledges.", max_length=20)
     ] = msgspec.field(default_factory=list)
     notifier: Annotated[str, msgspec.Meta(description="Instead of to: sends each change immediately.")] = ""
-    settings: Annotated[dict[str, Any], msgspec.Meta(description="The settings of the notifier.")] = msgspec.field(
-        default_factory=dict
-    )
+    settings: Annotated[
+        dict[str, Any], msgspec.Meta(description="The settings of the notifier."), refers_to(NOTIFIER_SETTINGS)
+    ] = msgspec.field(default_factory=dict)
     subject: Annotated[str, msgspec.Meta(description="The subject, a template of one line.")] = SUBJECT
     body: Annotated[
         str | None, msgspec.Meta(description="The text, a template such as {{ output }}; empty: the usual text.")

@@ -9,6 +9,7 @@ from math import inf
 from msgspec import Struct, structs
 
 from canopsis.core.on_call.rota import Override, Rota
+from canopsis.core.references.fields import ContactId
 from canopsis.core.rules.rule import ConfigKind, ConfigObject, Time
 
 
@@ -38,10 +39,10 @@ class Absence(ConfigObject, kw_only=True):
         is_replacement_last_resort: The replacement was chosen although they are away too and nobody else is left.
     """
 
-    contact: str
+    contact: ContactId
     start: Time
     stop: Time
-    replacement: str = ""
+    replacement: ContactId = ""
     rotas: list[str] | None = None
     by: str = ""
     added: float = 0.0

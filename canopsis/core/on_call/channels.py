@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import address_of
+from canopsis.core.references.fields import RECIPIENT, refers_to
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.schedules.hours import weekly
 from canopsis.core.status import STATES
@@ -19,10 +20,14 @@ _FORWARDING_KINDS = ("contact", "rota", "team", "alarm")
 _DIRECT_HINT = "the id of a receiver, or a mail address"
 
 
+ContactAddress = Annotated[str, refers_to(RECIPIENT, needs_mail_server=False)]
+"""People can be entered before the mail server. The set-up checklist reports that it is missing."""
+
+
 class Channel(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """One way to page a person, and when to use it."""
 
-    to: Annotated[str, Meta(description="The id of a receiver, or a mail address.", max_length=320)]
+    to: Annotated[ContactAddress, Meta(description="The id of a receiver, or a mail address.", max_length=320)]
     after: Annotated[Duration, duration("The delay after this person's first page.")] = 0
     states: Annotated[
         list[Literal["warning", "critical", "unknown"]],

@@ -13,7 +13,7 @@ from canopsis.core.on_call.addresses import (
     account_contact_id,
     check_addresses,
 )
-from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, check_direct_address
+from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, ContactAddress, check_direct_address
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.durations import ambiguity_of, seconds_of
 from canopsis.core.schedules.zones import zone_of
@@ -39,7 +39,7 @@ def normalize_phone_number(text: str) -> str:
 class Contact(ConfigObject, kw_only=True):
     """A person or a team that can be notified. The team, owner and assignee of an alarm are contact ids."""
 
-    to: Annotated[list[str], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
+    to: Annotated[list[ContactAddress], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
     user: Annotated[
         str, Meta(description="The user whose name and mail address this contact follows.", max_length=64)

@@ -12,6 +12,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
+from canopsis.core.references.fields import RECIPIENT, ContactId, refers_to
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject, Time, with_zone_offsets
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.schedules.holidays import parse_holiday
@@ -41,7 +42,7 @@ _CONTACT_HINT = "the id of a contact, such as alice"
 class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Puts a contact on call for a period, in place of the member whose turn it is."""
 
-    contact: Annotated[str, Meta(description="The id of the contact who stands in.")]
+    contact: Annotated[ContactId, Meta(description="Who stands in.")]
     start: Annotated[Time, Meta(description="The override begins at this time.")]
     stop: Annotated[Time, Meta(description="The override ends at this time.")]
     place: OnCallPosition = 1
@@ -64,7 +65,7 @@ class Rota(ConfigObject, kw_only=True):
 
     name: Annotated[str, Meta(description="The name on screens; empty: the id.", max_length=255)] = ""
     members: Annotated[
-        list[str], Meta(description="The ids of contacts, one per line, in the order of their turns.", max_length=100)
+        list[ContactId], Meta(description="The people, in the order of their turns.", max_length=100)
     ] = msgspec.field(default_factory=list)
     start: Annotated[Time | None, Meta(description="The first member's first turn begins at this time.")] = None
     timezone: Annotated[
@@ -88,7 +89,8 @@ class Rota(ConfigObject, kw_only=True):
         Meta(description="Days with the hours of a Sunday: 2026-12-24, or 12-25 for every year.", max_length=1000),
     ] = msgspec.field(default_factory=list)
     announce: Annotated[
-        list[str], Meta(description="Who is notified of each handover, by chat or mail.", max_length=MAX_ADDRESSES)
+        list[Annotated[str, refers_to(RECIPIENT, forwards_pages=False)]],
+        Meta(description="Who is notified of each handover, by chat or mail.", max_length=MAX_ADDRESSES),
     ] = msgspec.field(default_factory=list)
 
     default_zone: ClassVar[str | None] = "UTC"

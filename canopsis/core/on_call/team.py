@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import MANAGER, MEMBERS
+from canopsis.core.references.fields import ContactId, RotaId
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
@@ -17,11 +18,11 @@ class Team(ConfigObject, kw_only=True):
 
     id: Annotated[str, Meta(description="The team as it is written on its hosts, such as network.")]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
-    members: Annotated[list[str], Meta(description="The contacts in the team.", max_length=100)] = msgspec.field(
+    members: Annotated[list[ContactId], Meta(description="The contacts in the team.", max_length=100)] = msgspec.field(
         default_factory=list
     )
-    rota: Annotated[str, Meta(description="Decides who is on call. Without one, all members are notified.")] = ""
-    manager: Annotated[str, Meta(description="The contact that a rule can escalate to.")] = ""
+    rota: Annotated[RotaId, Meta(description="Decides who is on call. Without one, all members are notified.")] = ""
+    manager: Annotated[ContactId, Meta(description="The contact that a rule can escalate to.")] = ""
 
     def check(self) -> None:
         super().check()

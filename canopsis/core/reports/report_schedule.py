@@ -9,6 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import ADDRESS, MAX_ADDRESSES
+from canopsis.core.references.fields import BusinessServiceId, Recipient, TeamId
 from canopsis.core.reports.subjects import Subject
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.periods import CalendarPeriod
@@ -25,12 +26,14 @@ Format = Literal["pdf", "csv", "json"]
 class ReportSchedule(ConfigObject, kw_only=True):
     """Mails the report of each week or month on the morning after it has ended."""
 
-    to: Annotated[list[str], Meta(description="Mail addresses, one per line.", min_length=1, max_length=MAX_ADDRESSES)]
+    to: Annotated[
+        list[Recipient], Meta(description="Mail addresses, one per line.", min_length=1, max_length=MAX_ADDRESSES)
+    ]
     every: Annotated[Literal["week", "month"], Meta(description="A week ends on Sunday.")] = "week"
-    team: Annotated[str, Meta(description="Only the alarms of this team.", max_length=MAX_NAME)] = ""
+    team: Annotated[TeamId, Meta(description="Only the alarms of this team.", max_length=MAX_NAME)] = ""
     site: Annotated[str, Meta(description="Only the alarms of this site.", max_length=MAX_NAME)] = ""
     business_service: Annotated[
-        str, Meta(description="Only the alarms of this business service.", max_length=MAX_NAME)
+        BusinessServiceId, Meta(description="Only the alarms of this business service.", max_length=MAX_NAME)
     ] = ""
     formats: Annotated[
         list[Format], Meta(description="The attachments: pdf, csv or json.", min_length=1, max_length=3)

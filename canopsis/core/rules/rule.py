@@ -11,6 +11,7 @@ from typing import Annotated, Any, ClassVar, Generic, TypeVar
 import msgspec
 
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.references.fields import PATTERN, refers_to
 from canopsis.core.schedules.dates import as_iso
 from canopsis.core.schedules.schedule import Schedule, with_zone
 from canopsis.core.structs import convert_leniently, prepare, to_input_error
@@ -72,6 +73,7 @@ class Rule(ConfigObject, kw_only=True):
     pattern: Annotated[
         dict[str, Any],
         msgspec.Meta(title="Conditions", description="The rule applies when all conditions are true."),
+        refers_to(PATTERN),
     ]
     priority: Annotated[
         int, msgspec.Meta(description="Rules apply in this order, the lowest number first.", ge=0, le=MAX_PRIORITY)

@@ -12,6 +12,7 @@ from msgspec import Meta
 from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.references.fields import refers_to
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.template import Template
@@ -32,7 +33,7 @@ class RunbookStep(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit
 
     text: Annotated[str, Meta(description="What to do, in Markdown.", max_length=4000)] = ""
     link: Annotated[str, Meta(description="A web address, such as https://wiki.example.org/{{ component }}.")] = ""
-    job: Annotated[str, Meta(description="The id of a job.", max_length=64)] = ""
+    job: Annotated[str, Meta(description="The id of a job.", max_length=64), refers_to("job")] = ""
 
     def check(self, field: str) -> None:
         if not (self.text.strip() or self.link or self.job):

@@ -13,6 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.notifications.notification_settings import CONSOLE_URL
+from canopsis.core.references.fields import MAIL_SERVER, BusinessServiceId, refers_to
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
 from canopsis.core.schedules.zones import zone_of
 from canopsis.core.text import MAX_NAME, NAMES, is_name
@@ -44,7 +45,7 @@ _EQUAL_CONTRAST_LUMINANCE = 0.179
 class PublicService(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """A business service on a status page."""
 
-    business_service: Annotated[str, Meta(description="The id of the business service.")]
+    business_service: Annotated[BusinessServiceId, Meta(description="The business service.")]
     name: Annotated[str, Meta(description="The name that readers see.", max_length=MAX_NAME)]
     group: Annotated[str, Meta(description="Services of the same group share a heading.", max_length=MAX_NAME)] = ""
     description: Annotated[str, Meta(description="A line for readers, below the name.", max_length=200)] = ""
@@ -79,7 +80,9 @@ class StatusPage(ConfigObject, kw_only=True):
     public_url: Annotated[
         str, Meta(description="Links in mails start with this address; empty: that of the console.", max_length=255)
     ] = ""
-    mail_server: Annotated[str, Meta(description="The id of the mail server for subscribers.")] = "default"
+    mail_server: Annotated[
+        str, Meta(description="The id of the mail server for subscribers."), refers_to(MAIL_SERVER)
+    ] = "default"
     mails_per_minute: Annotated[
         int, Meta(description="Keep it below the limit of that mail server.", ge=1, le=1200)
     ] = 20
