@@ -109,6 +109,7 @@ class Crud(Generic[S, Q]):
         allow: An extra permission check on the call, the new item (None to delete) and the stored document. Raises
             RequestError (403).
         fill: Adds omitted fields, even the id, to a body before it is parsed.
+        complete: Derives fields of a parsed item from the stored document, if any.
         requires_id: The body of a new item needs an id, although there is a ``fill``.
         get_all: Loads documents by id for ``allow`` and ``fill``, ignoring the caller's scope.
         shown: Adds computed fields to a response.
@@ -141,6 +142,7 @@ class Crud(Generic[S, Q]):
     put_all: Callable[[Store, Sequence[S], str], Sequence[tuple[Document | None, Document]]] | None = None
     allow: Callable[[Call, S | None, Document | None], None] = _allow_all
     fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
+    complete: Callable[[Call, S, Document | None], S] = lambda _call, sent, _stored: sent
     get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
     shown: Shown = as_stored
     shown_all: ShownAll | None = None
@@ -269,7 +271,7 @@ class Crud(Generic[S, Q]):
         """
         if is_read_item(sent):
             sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
-        parsed = self._parse(self.fill(call, sent, existing))
+        parsed = self.complete(call, self._parse(self.fill(call, sent, existing)), existing)
         if strict and (ambiguities := self.ambiguities(parsed)):
             stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(existing)}
             for error in ambiguities:
