@@ -104,7 +104,7 @@ def _plain(value: object, field: str, timezone: str) -> object:
     if isinstance(value, datetime):
         return _time(value, field, timezone)
     if isinstance(value, msgspec.Struct):
-        return _fields(value, timezone)
+        return _fields(value, getattr(value, "timezone", "") or timezone)
     if isinstance(value, list):
         return [_plain(item, field, timezone) for item in value]
     return value if isinstance(value, str) else as_json(value)
