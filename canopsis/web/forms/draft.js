@@ -44,7 +44,7 @@ export const fieldsOf = (schema) => Object.entries(schema.properties ?? {}).map(
  * @param {Schema} schema @param {Drafts} drafts
  */
 export const askedOf = (schema, drafts) =>
-  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && !drafts[each["x-without"]]?.given && (!each["x-with"] || [each["x-with"]].flat().some((other) => drafts[other]?.given)));
+  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && (each["x-if"]?.(drafts) ?? true) && !drafts[each["x-without"]]?.given && (!each["x-with"] || [each["x-with"]].flat().some((other) => drafts[other]?.given)));
 
 /**
  * Returns the schema of an item of a type, without the type itself. The items of a list with `x-item` have no type.
