@@ -30,6 +30,8 @@ from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
+from canopsis.core.schedules.limited_schedule import LimitedSchedule
+from canopsis.core.schedules.schedule import Schedule
 from canopsis.errors import InputError
 
 DEFAULT_ON = (OPENED, TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False], RESOLVED)
@@ -102,6 +104,30 @@ class NotificationRule(Rule, kw_only=True):
         ),
     ] = False
 
+    hours: Annotated[
+        list[str],
+        msgspec.Meta(description="Notify only in these hours, such as Mon-Fri 18:00-09:00; empty: all.", max_length=20),
+    ] = msgspec.field(default_factory=list)
+    holidays: Annotated[
+        list[str],
+        msgspec.Meta(
+            description="Days with the hours of a Sunday: 2026-12-24, or 12-25 for every year.", max_length=1000
+        ),
+    ] = msgspec.field(default_factory=list)
+
+    def schedule(self) -> Schedule:
+        if not self.hours:
+            return super().schedule()
+        return LimitedSchedule(
+            self.start,
+            self.stop,
+            rrule=self.rrule,
+            timezone=self.timezone,
+            exceptions=self.exceptions,
+            hours=self.hours,
+            holidays=self.holidays,
+        )
+
     @property
     def writes_back(self) -> bool:
         """Whether the rule sends acknowledgements back to a monitoring tool, whatever change types it subscribes to."""
@@ -119,6 +145,9 @@ class NotificationRule(Rule, kw_only=True):
 
     def check(self) -> None:
         super().check()
+        if self.holidays and not self.hours:
+            problem, advice = "they need hours", "Add hours such as Mon-Fri, or remove the holidays"
+            raise InputError("holidays", self.holidays, "no holidays without hours", problem=problem, advice=advice)
         for index, word in enumerate(self.on):
             if word not in HAPPENINGS:
                 raise InputError.unknown(f"on[{index}]", word, ", ".join(HAPPENINGS))

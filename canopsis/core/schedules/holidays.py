@@ -1,4 +1,4 @@
-"""Weekly hours with holidays, for SLAs and rotas."""
+"""Weekly hours with holidays, for SLAs, rotas and notification rules."""
 
 from __future__ import annotations
 

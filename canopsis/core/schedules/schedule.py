@@ -82,6 +82,9 @@ class Schedule:
         """Return the period that contains ``now``, or else the next one, or None."""
         if self._recurrence is None:
             return self._once if now < self._once.stop else None
+        return self._find_cached(now)
+
+    def _find_cached(self, now: float) -> Period | None:
         looked_up_at, period = self._last_lookup
         if now < looked_up_at or (period is not None and period.stop <= now):
             period = next(self.periods(now), None)
