@@ -41,6 +41,7 @@ EXAMPLES = """
 canopsis on-call
 canopsis on-call now --at 'saturday 03:00'
 canopsis on-call shifts ops --for 8w
+canopsis on-call layers ops
 canopsis on-call override ops bob --from 18:00 --until 09:00
 canopsis on-call away alice --from 'monday 09:00' --for 2w
 canopsis on-call absences
@@ -56,6 +57,7 @@ canopsis on-call export --contact alice > alice.ics
 _CALENDAR = f"{PREFIX}/on-call-calendar"
 _NOBODY = "NOBODY"
 _PAGE = 100
+_UNAVAILABLE = {"away": " (BUT IS AWAY)", "inactive": " (BUT IS DISABLED)"}
 
 Found = Mapping[str, Any]
 Verb = Callable[[Api, argparse.Namespace, ZoneInfo], int]
@@ -74,9 +76,9 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
     parse.set_defaults(zone="UTC")
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
     parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
-    for name in ("shifts", "override", "overrides", "remove", "import"):
+    for name in ("shifts", "layers", "override", "overrides", "remove", "import"):
         parsers[name].add_argument("rota", metavar="ROTA")
-    for name in ("now", "shifts", "override", "overrides", "import", "away", "absences"):
+    for name in ("now", "shifts", "layers", "override", "overrides", "import", "away", "absences"):
         parsers[name].add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
         parsers[name].add_argument("--json", action="store_true", help="print JSON")
     for name in ("override", "import"):
@@ -92,6 +94,7 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
     parsers["now"].add_argument(
         "--at", metavar="TIME", help="the time, such as 03:00, sunday 22:00 or 2026-05-01 22:00 (default: now)"
     )
+    parsers["now"].add_argument("--team", help="only the rotas of this team")
     parsers["override"].add_argument("contact", metavar="CONTACT", help="who stands in")
     parsers["remove"].add_argument(
         "id", metavar="ID", help="the id of an override, or 'imported' for all imported overrides"
@@ -147,7 +150,7 @@ def _add_exchange(importing: argparse.ArgumentParser, exporting: argparse.Argume
 
 
 def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
-    query = {"at": args.at and _start(args.at, "--at", zone), "limit": _PAGE}
+    query = {"at": args.at and _start(args.at, "--at", zone), "team": args.team, "limit": _PAGE}
     page = _request(api, "GET", f"{PREFIX}/on-call", query=query)
     duties = page["data"]
     for start in range(_PAGE, page["total"], _PAGE):
@@ -162,9 +165,15 @@ def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
 
 
 def _name(person: Found | None) -> str | None:
-    if person is None:
-        return None
-    return f"{person['name']} (not notified)" if person.get("inactive") else str(person["name"])
+    return None if person is None else str(person["name"])
+
+
+def _with_shadows(name: str | None, shadows: Sequence[str]) -> str:
+    return f"{name} (shadow: {', '.join(shadows)})" if shadows else name or _NOBODY
+
+
+def _with_availability(name: str, item: Found) -> str:
+    return name + _UNAVAILABLE.get(item.get("unavailable", ""), "")
 
 
 def _duty(duty: Found, zone: ZoneInfo) -> list[str]:
@@ -172,7 +181,8 @@ def _duty(duty: Found, zone: ZoneInfo) -> list[str]:
     until = f"{datetime.fromtimestamp(duty['until'], zone):%a %Y-%m-%d %H:%M %Z}" if duty["until"] else ""
     gap = duty["gap"] and f"{datetime.fromtimestamp(duty['gap']['start'], zone):%a %Y-%m-%d %H:%M}"
     then = until and (following or _NOBODY)
-    return [duty["rota"], first or _NOBODY, second or "-", until or "-", then or "-", (gap or "-") if first else "now"]
+    on_call = _with_shadows(first, [shadow["name"] for shadow in duty["shadows"]])
+    return [duty["rota"], on_call, second or "-", until or "-", then or "-", (gap or "-") if first else "now"]
 
 
 def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
@@ -181,13 +191,27 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     rows = [
         (
             times.format_period(shift["start"], shift["stop"], zone),
-            next(iter(shift["names"]), _NOBODY),
+            _with_shadows(next(iter(shift["names"]), None), shift["shadow_names"]),
             next(iter(shift["names"][1:]), "-"),
             shift["reason"],
         )
         for shift in shifts
     ]
     return _show(args, shifts, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
+
+
+def _list_layers(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    layers = _request(api, "GET", _path(args, "layers"))["data"]
+    rows = [
+        (
+            (layer["name"] or str(number)) + (" (shadow)" if layer["shadow"] else ""),
+            times.format_period(turn["start"], turn["stop"], zone),
+            turn["name"],
+        )
+        for number, layer in enumerate(layers, 1)
+        for turn in layer["turns"]
+    ]
+    return _show(args, layers, ("LAYER", "WHEN", "TURN OF"), rows, "no layer has a turn in the next week")
 
 
 def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
@@ -231,7 +255,7 @@ def _list_absences(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
             absence["id"],
             absence["name"],
             times.format_period(absence["start"], absence["stop"], zone),
-            absence["replacement_name"] or "the next in each rota",
+            _with_availability(absence["replacement_name"], absence) or "the next in each rota",
             ", ".join(absence["rotas"] or ["all"]),
         )
         for absence in absences
@@ -291,7 +315,8 @@ def _show_overrides(api: Api, args: argparse.Namespace, overrides: Sequence[Foun
             + " (imported)" * override.get("imported", False)
             + " (absence)" * ("absence" in override)
         )
-        return override["id"], override["contact"], override.get("place", 1), times.format_period(start, stop, zone), by
+        contact = _with_availability(override["contact"], override)
+        return override["id"], contact, override.get("place", 1), times.format_period(start, stop, zone), by
 
     header = ("ID", "CONTACT", "PLACE", "WHEN", "BY")
     named = map(DisplayNames(api).replace_ids, overrides)
@@ -382,6 +407,7 @@ def _request(api: Api, method: str, path: str, body: Found | None = None, query:
 _VERBS: dict[str, tuple[Verb, str]] = {
     "now": (_now, "show who is on call in every rota (the default)"),
     "shifts": (_shifts, "list the shifts and gaps of a rota, by default for four weeks"),
+    "layers": (_list_layers, "list the turns of the next week in each layer of a rota"),
     "override": (_override, "let a contact stand in for a time"),
     "overrides": (_overrides, "list the overrides that have not ended"),
     "remove": (_remove, "remove an override; one that is running ends now"),

@@ -38,7 +38,7 @@ from canopsis.store.history.segments import Value
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Operation, Upsert
-from canopsis.store.notifications import ack_links, covered_followers, lanes, notices, shift_notices
+from canopsis.store.notifications import ack_links, covered_followers, known_rotas, lanes, notices, shift_notices
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -204,6 +204,7 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
             (notifications.COLLECTION, {"receiver": {"$in": receivers}, "created": {"$gte": since}}),
             (notifications.COLLECTION, {"alarm_id": {"$in": list(map(shift_notices.thread_id, receivers))}}),
             (shift_notices.COLLECTION, {"_id": {"$in": list(map(shift_notices.record_id, notified))}}),
+            (known_rotas.COLLECTION, {"_id": {"$in": list(map(known_rotas.record_id, record.ids_of("rota")))}}),
             (lanes.COLLECTION, {"_id": {"$in": [f"receiver/{name}" for name in receivers]}}),
             (metrics.HOURLY, {"_id.e": own}),
             (metrics.NAMES, {"_id.e": own}),

@@ -71,7 +71,7 @@ def has_recipient(db: Store, now: float) -> bool:
     site = read_directory(db)
     audience = site.audience([address for tier in site.fallback_tiers(now) for address in tier], (), now)
     has_mail_server = rules.get(db, mail_server.KIND.name, mail_server.DEFAULT) is not None
-    return any(has_mail_server or "@" not in name for name in audience.destinations.keys() - audience.logs)
+    return any(has_mail_server or "@" not in name for name in audience.responsible.keys() - audience.logs)
 
 
 def is_lacking(db: Store, now: float) -> bool:
@@ -90,7 +90,7 @@ def build_messages(db: Store, message_id: str, subject: str, text: str, now: flo
     A message with the same id is queued only once for each recipient.
     """
     site = read_directory(db)
-    destinations = site.audience(site.fallback_addresses(now), (), now).destinations
+    destinations = site.audience(site.fallback_addresses(now), (), now).responsible
     return _build_inserts(build_summary_alert(message_id, text, now), subject, destinations, now)
 
 
@@ -112,7 +112,7 @@ def build_follow_ups(db: Store, now: float) -> list[Operation]:
     for copies in undelivered:
         tried = {copy["receiver"] for copy in copies}
         for addresses in site.fallback_tiers(now):
-            if untried := [name for name in site.audience(addresses, (), now).destinations if name not in tried]:
+            if untried := [name for name in site.audience(addresses, (), now).responsible if name not in tried]:
                 alert = msgspec.json.decode(copies[0]["alert"])
                 inserts += _build_inserts(alert, copies[0]["subject"], untried, now)
                 break

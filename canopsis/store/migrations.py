@@ -64,6 +64,7 @@ from canopsis.store.old_shapes import alarms as old_alarms
 from canopsis.store.old_shapes import events as old_events
 from canopsis.store.old_shapes import notices as old_notices
 from canopsis.store.old_shapes import progress as old_progress
+from canopsis.store.old_shapes import rotas as old_rotas
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -188,6 +189,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "the keys that Set-up made move to tool accounts", tools.move_setup_keys),
     (11, "the keys of external users need a recent login", users.start_key_deadlines),
     (11, "sources of Prometheus and Grafana alerts keep their names", source_mappings.keep_first_mapping),
+    (11, "rotas are recorded, so that later changes are notified", old_rotas.record_known_rotas),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

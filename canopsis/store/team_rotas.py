@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from msgspec import structs
@@ -26,10 +27,10 @@ def _scope_of(team_id: str) -> Scope:
     return Scope((frozenset([selection_of([("team", team_id)])]),))
 
 
-def listing(db: Store, query: rules.RuleQuery) -> Page:
-    """Return a page of the rotas in the query's scope. Raises InputError, StoreError."""
-    if query.paging.within is None:
-        return rules.listing(db, rota.KIND.name, query)
-    rota_ids = [team.rota for team in find_teams(db, query.paging.within)]
-    unscoped = structs.replace(query, paging=replace(query.paging, within=None))
-    return rules.listing(db, rota.KIND.name, unscoped, rota_ids)
+def listing(db: Store, query: rules.RuleQuery, only: Collection[str] | None = None) -> Page:
+    """Return a page of the rotas in the query's scope, or of ``only`` these. Raises InputError, StoreError."""
+    if query.paging.within is not None:
+        in_scope = {rota_id for team in find_teams(db, query.paging.within) for rota_id in team.rota_ids}
+        only = in_scope if only is None else in_scope.intersection(only)
+        query = structs.replace(query, paging=replace(query.paging, within=None))
+    return rules.listing(db, rota.KIND.name, query, None if only is None else sorted(only))

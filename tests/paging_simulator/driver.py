@@ -101,7 +101,8 @@ class Simulation:
             )
             for rota in self.day.site.rotas
         }
-        if absences := self.day.operations_of(scenario.Absence):
+        absences = self.day.operations_of(scenario.Absence)
+        if absences or self.disabled:
             return documents.apply_absences(rotas, absences, self.day.site.contacts.keys() - self.disabled)
         return rotas
 

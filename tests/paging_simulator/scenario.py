@@ -245,7 +245,7 @@ class Absence(Operation):
 
 @dataclass(frozen=True)
 class DisableUser(Operation):
-    """An administrator disables the user of a contact, who stays in the rotas and rules."""
+    """An administrator disables the user of a contact, who stays in the rules. Rotas skip them."""
 
     contact: str
 

@@ -65,7 +65,7 @@ def _find_person(call: Call, address: str) -> Contact:
         raise InputError("to", address, allowed)
     site = directory(call).with_ladders
     audience = site.audience([address], (), call.now)
-    contact_ids = {destination.contact for destination in audience.destinations.values() if destination.contact}
+    contact_ids = {destination.contact for destination in audience.responsible.values() if destination.contact}
     if not contact_ids:
         raise InputError("to", address, allowed, problem="{value} reaches nobody now", advice="Choose somebody else")
     if len(contact_ids) > 1:

@@ -123,17 +123,15 @@ def get_host(api: Operations, arguments: HostArguments) -> Document:
 
 def on_call(api: Operations, arguments: OnCallArguments) -> Document:
     def row(duty: Document) -> Document:
-        people = {
-            place: duty[place] and _pick(duty[place], "name", "inactive") for place in ("first", "second", "next")
-        }
+        people = {place: duty[place] and _pick(duty[place], "name") for place in ("first", "second", "next")}
         return _pick(duty, "rota", "name", "description", "until") | people
 
     # People ask for a team, whose rota may have any name.
     teams = api.get_part("teams", "/teams", {"limit": MAX_LIMIT})
     teams = [team for team in teams if arguments.search.lower() in f"{team['id']} {team.get('name', '')}".lower()]
-    rotas = {team["rota"] for team in teams if team.get("rota")}
-    search = rotas.pop() if arguments.search and len(rotas) == 1 else arguments.search
-    page = _page(api.get("/on-call", arguments.paging | {"search": search, "at": arguments.at}), arguments, row)
+    is_for_team = arguments.search and len(teams) == 1 and teams[0].get("rota")
+    selection = {"team": teams[0]["id"]} if is_for_team else {"search": arguments.search}
+    page = _page(api.get("/on-call", arguments.paging | selection | {"at": arguments.at}), arguments, row)
     return page | {"teams": [_pick(team, "id", "name", "rota", "members") for team in teams[:_MAX_LISTED]]}
 
 

@@ -91,7 +91,7 @@ TOOLS = (
     Tool(
         reads.on_call,
         arguments.OnCallArguments,
-        "Who is on call in each rota, until when, and who is next. null means nobody. An inactive person is not paged. "
+        "Who is on call in each rota, until when, and who is next. null means nobody. "
         "A team without a rota pages all its members.",
     ),
     Tool(

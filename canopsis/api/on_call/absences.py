@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Annotated
+from typing import Annotated, Literal
 
 import msgspec
 from flask import Response
@@ -34,6 +34,7 @@ from canopsis.core.on_call.absences import Absence, CoveredShift, RotaWithAbsenc
 from canopsis.core.on_call.covers import AbsenceCover, list_covers
 from canopsis.core.on_call.overrides import RETENTION, id_of
 from canopsis.core.on_call.rota import Override, Rota
+from canopsis.core.references.fields import ContactId
 from canopsis.core.rules.rule import Time, document_of, parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
@@ -45,14 +46,21 @@ _MAX_ATTEMPTS = 5
 _MAX_DAYS = 731
 _MAX_PER_CONTACT = 200
 
+Unavailable = Annotated[
+    Literal["", "away", "inactive"],
+    Meta(description="Set if the stand-in is away for some of the time, or their user is disabled or deleted."),
+]
+
 
 class NewAbsence(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """A period in which a contact cannot be on call."""
 
-    contact: Annotated[str, Meta(description="The contact who is away; empty: yours.", max_length=64)] = ""
+    contact: Annotated[ContactId, Meta(description="The contact who is away; empty: yours.", max_length=64)] = ""
     start: Annotated[Time | None, Meta(description="The absence begins at this time; empty: now.")] = None
     stop: Annotated[Time, Meta(description="The absence ends at this time.")]
-    replacement: Annotated[str, Meta(description="Who stands in; empty: the next in each rota.", max_length=64)] = ""
+    replacement: Annotated[
+        ContactId, Meta(description="Who stands in; empty: the next in each rota.", max_length=64)
+    ] = ""
     dry_run: Annotated[bool, Meta(description="Only show what would happen.")] = False
 
 
@@ -66,6 +74,7 @@ class ShownAbsence(msgspec.Struct, kw_only=True):
     stop: float
     replacement: Annotated[str, Meta(description="Who stands in; empty: the next in each rota.")]
     replacement_name: str
+    unavailable: Unavailable
     rotas: Annotated[list[str] | None, Meta(description="The rotas that it applies to; null: all.")]
     by: str
 
@@ -89,7 +98,9 @@ def add_absence(call: Call) -> Response:
         of_rota = list_covers(rota, new, attendance)
         gap = next((cover for cover in of_rota if cover.place == 1 and not cover.contact), None)
         if gap and not new.replacement:
-            problem = f"the rota {rota.id} has nobody else from {format_time(gap.start, zone_of(rota.timezone))}"
+            problem = (
+                f"the rota {rota.name or rota.id} has nobody else from {format_time(gap.start, zone_of(rota.timezone))}"
+            )
             raise InputError("replacement", "", "a contact", problem=problem, advice="Choose who stands in")
         if gap:
             new = structs.replace(new, is_replacement_last_resort=True)
@@ -128,11 +139,37 @@ def list_absences(call: Call) -> Response:
                 stop=absence.stop.timestamp(),
                 replacement=replacement,
                 replacement_name=names.get(replacement, replacement),
+                unavailable=_check_stand_in(call, absence) if replacement else "",
                 rotas=absence.rotas and [rota_id for rota_id in absence.rotas if is_own_rota(call, rota_id)],
                 by=absence.by,
             )
         )
     return many(shown)
+
+
+def _check_stand_in(call: Call, absence: Absence) -> Unavailable:
+    if absence.replacement not in read_attendance(call).active_contacts:
+        return "inactive"
+    for other in _find_visible(call):
+        overlaps = other.start < absence.stop and absence.start < other.stop
+        shares_rota = absence.rotas is None or any(map(other.applies_to, absence.rotas))
+        if other.contact == absence.replacement and overlaps and shares_rota:
+            return "away"
+    return ""
+
+
+def check_holder(rota: Rota, override: Override, now: float) -> Unavailable:
+    """Return why the contact of an override is not on call for all the rest of it, or an empty string."""
+    if not isinstance(rota, RotaWithAbsences):
+        return ""
+    if override.contact in rota.inactive:
+        return "inactive"
+    for absence in rota.absences:
+        overlaps = absence.start < override.stop and max(override.start.timestamp(), now) < absence.stop.timestamp()
+        is_overruled = override_key(rota.id, override) in absence.overruled_by
+        if absence.contact == override.contact and overlaps and not is_overruled:
+            return "away"
+    return ""
 
 
 def remove_absence(call: Call) -> Response:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import groupby, islice
-from typing import cast
+from typing import Annotated, cast
 
 import msgspec
 from flask import Response
@@ -24,6 +24,7 @@ resource = Resource("own_duty", service="own_duty")
 _MAX_PAGES = 200
 _MAX_SHIFTS = 6
 _SHIFT_DAYS = 60
+_SHADOW = 0
 
 
 class OwnPage(msgspec.Struct, kw_only=True):
@@ -38,10 +39,11 @@ class OwnPage(msgspec.Struct, kw_only=True):
 
 
 class OwnShift(msgspec.Struct, kw_only=True):
-    """A period in which you are first or second on call. ``stop`` is null if it lies beyond the days searched."""
+    """A period in which you are on call. ``stop`` is null if it lies beyond the days searched."""
 
     rota: str
-    place: int
+    rota_name: str
+    place: Annotated[int, msgspec.Meta(description="1 for the first on call, 2 for the second, 0 for a shadow.")]
     start: float
     stop: float | None
     is_running: bool
@@ -96,11 +98,20 @@ def list_own_shifts(call: Call) -> Response:
 
 def _find_shifts(rota: Rota, contact_id: str, now: float) -> Iterator[OwnShift]:
     def place_in(shift: shifts.Shift) -> int | None:
-        return shift.contacts.index(contact_id) + 1 if contact_id in shift.contacts[:2] else None
+        if contact_id in shift.contacts[:2]:
+            return shift.contacts.index(contact_id) + 1
+        return _SHADOW if contact_id in shift.shadows else None
 
     horizon = now + _SHIFT_DAYS * 86_400
     for place, group in groupby(shifts.between(rota, now, horizon), place_in):
         if place is not None:
             parts = list(group)
             start, stop = parts[0].start, parts[-1].stop if parts[-1].stop < horizon else None
-            yield OwnShift(rota=rota.id, place=place, start=start, stop=stop, is_running=start <= now)
+            yield OwnShift(
+                rota=rota.id,
+                rota_name=rota.name or rota.id,
+                place=place,
+                start=start,
+                stop=stop,
+                is_running=start <= now,
+            )

@@ -1,4 +1,4 @@
-"""Saves on-call rotas and their overrides. Replacing a rota keeps the overrides that users added."""
+"""Saves on-call rotas and their overrides. An edit keeps its running turns and the overrides that users added."""
 
 from __future__ import annotations
 
@@ -21,11 +21,12 @@ from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.core.on_call import contact
+from canopsis.core.on_call.edits import continue_turns
 from canopsis.core.on_call.overrides import prune_overrides
 from canopsis.core.on_call.rota import KIND, Override, Rota
 from canopsis.core.on_call.turns import counting_of
 from canopsis.core.rules.rule import parse
-from canopsis.errors import InputError, RequestError
+from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules, team_rotas, user_contacts
 from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.client import Store
@@ -34,23 +35,16 @@ from canopsis.store.mongo.operations import Document
 _MAX_ATTEMPTS = 5
 
 
-def _fill(_call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
-    return _with_turns(_with_overrides(sent, stored), stored)
+def _continue_turns(call: Call, sent: Rota, stored: Document | None) -> Rota:
+    try:
+        before = rota_of(stored) if stored else None
+    except InvalidRule:
+        # This release cannot use the stored rota, so it has no running turn.
+        before = None
+    return continue_turns(sent, before, call.now)
 
 
-def _with_turns(sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
-    """Fill in a submitted rota's missing ``turns``: whether shifts outside its hours advance the rotation.
-
-    An existing rota keeps its stored value, so that saving it does not change who is on call.
-    """
-    if sent.get("turns") or not sent.get("hours"):
-        return sent
-    if stored is not None and stored.get("hours"):
-        return {**sent, "turns": stored.get("turns")}
-    return {**sent, "turns": "covered"}
-
-
-def _with_overrides(sent: Mapping[str, Any], existing: Document | None) -> Mapping[str, Any]:
+def _with_overrides(_call: Call, sent: Mapping[str, Any], existing: Document | None) -> Mapping[str, Any]:
     """Return the submitted rota with the overrides that users added to the stored rota, so that saving keeps them.
 
     If the submitted rota has no ``overrides`` field, all stored overrides are kept.
@@ -96,7 +90,8 @@ def _normalize_for_export(rota: Rota) -> Rota:
     ``turns`` (which handovers advance the rotation) is made explicit, so that an import gives the same schedule.
     """
     overrides = [override for override in rota.overrides if not override.by]
-    return structs.replace(rota, overrides=overrides, turns=counting_of(rota) if rota.hours else None)
+    layers = [structs.replace(layer, turns=counting_of(layer) if layer.hours else None) for layer in rota.list_layers()]
+    return structs.replace(rota.with_turns_of(layers), overrides=overrides)
 
 
 def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
@@ -110,7 +105,8 @@ ROTAS = replace(
     listing=team_rotas.listing,
     bounded=True,
     allow=_allow,
-    fill=_fill,
+    fill=_with_overrides,
+    complete=_continue_turns,
     get_all=_get_all,
     normal=_normalize_for_export,
 )

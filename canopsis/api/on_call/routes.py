@@ -15,7 +15,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.paging import After, take_page
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
-from canopsis.api.on_call import absences, calendars, holidays, shift_list
+from canopsis.api.on_call import absences, calendars, holidays, layers, shift_list
 from canopsis.api.on_call.rotas import (
     ROTAS,
     change_overrides,
@@ -23,10 +23,9 @@ from canopsis.api.on_call.rotas import (
     list_people,
     names_of,
     own_contact_id,
-    rota_of,
     rota_with_absences,
 )
-from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids
+from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids, find_team_rota_ids
 from canopsis.api.rules.crud import MAX_RULE_BYTES
 from canopsis.core.notifications import readiness
 from canopsis.core.on_call import overrides
@@ -35,11 +34,12 @@ from canopsis.core.on_call.covers import AbsenceCover
 from canopsis.core.on_call.duty import Duty, Person, duty_of
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.on_call.rota import OnCallPosition, Override
-from canopsis.core.parameters import integer, moment
+from canopsis.core.parameters import integer, moment, text
+from canopsis.core.references.fields import TEAM, ContactId, refers_to
 from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
 from canopsis.formats.holidays import ImportedHoliday
-from canopsis.store import inactive_contacts, on_call_readiness
+from canopsis.store import inactive_contacts, on_call_readiness, team_rotas
 from canopsis.store.mongo.query import Page
 from canopsis.store.rules import RuleQuery
 
@@ -55,6 +55,7 @@ class DutyQuery(RuleQuery, frozen=True):
     """Selects the rotas and the time for which to show who is on call."""
 
     at: Annotated[float | None, moment("Who is on call at this time; default: now.")] = None
+    team: Annotated[str | None, text("Only the rotas of this team.", 255), refers_to(TEAM)] = None
 
 
 class PeopleQuery(msgspec.Struct, frozen=True):
@@ -68,7 +69,7 @@ class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """An override to add: a contact who takes over on-call duty for a period."""
 
     contact: Annotated[
-        str, Meta(description="The contact who stands in; empty: the one with your user name.", max_length=64)
+        ContactId, Meta(description="The contact who stands in; empty: the one with your user name.", max_length=64)
     ] = ""
     start: Annotated[Time | None, Meta(description="The override begins at this time; empty: now.")] = None
     stop: Annotated[Time, Meta(description="The override ends at this time.")]
@@ -81,16 +82,17 @@ class ShownOverride(Override, kw_only=True, frozen=True):
     id: str
     absence: Annotated[str, Meta(description="The id of the absence that gave this shift away, if any.")] = ""
     warnings: Annotated[tuple[str, ...], Meta(description="Set on a new override if its contact is away.")] = ()
+    unavailable: absences.Unavailable = ""
 
 
 @resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty, bounded=True)
 def list_on_call(call: Call) -> Response:
     at = shift_list.time_or_now(call, call.query.at, "at")
-    page = call.ask(ROTAS.listing, call.query)
+    only = find_team_rota_ids(call, call.query.team) if call.query.team else None
+    page = call.ask(team_rotas.listing, call.query, only)
     rotas = [rota_with_absences(call, item) for item in page.data if "unusable" not in item]
     names = names_of(call, (name for rota in rotas for name in rota.contacts(at)))
-    inactive = call.ask(inactive_contacts.find_ids) if rotas else ()
-    return page_of(page, [duty_of(rota, at, names, inactive=inactive) for rota in rotas])
+    return page_of(page, [duty_of(rota, at, names) for rota in rotas])
 
 
 @resource.get(
@@ -159,6 +161,16 @@ resource.get(
 )(shift_list.list_shifts)
 
 
+resource.get(
+    f"{_PATH}/layers",
+    "List the layers of a rota with their turns, the lowest first.",
+    query=layers.LayerQuery,
+    answer=layers.ShownLayer,
+    paged=True,
+    **_OF_ROTA,
+)(layers.list_layers)
+
+
 @resource.get(
     f"{_PATH}/overrides",
     "List the overrides of a rota that have not ended.",
@@ -167,9 +179,12 @@ resource.get(
     **_OF_ROTA,
 )
 def list_overrides(call: Call) -> Response:
-    rota = rota_of(ROTAS.thing.find(call))
-    shown = [_show_override(override) for override in overrides.not_ended(rota.overrides, call.now)]
-    shown += [_show_override(override, absence=absence) for absence, override in absences.list_overrides(call, rota.id)]
+    rota = rota_with_absences(call, ROTAS.thing.find(call))
+    of_rota = [("", override) for override in overrides.not_ended(rota.overrides, call.now)]
+    shown = []
+    for absence, override in (*of_rota, *absences.list_overrides(call, rota.id)):
+        unavailable = absences.check_holder(rota, override, call.now)
+        shown.append(msgspec.structs.replace(_show_override(override, absence=absence), unavailable=unavailable))
     return many(sorted(shown, key=lambda override: override.start))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Annotated
 
@@ -33,10 +34,11 @@ class ShiftQuery(msgspec.Struct, frozen=True):
     after: After = 0
 
 
-class NamedShift(shifts.Shift, frozen=True):
+class NamedShift(shifts.Shift, frozen=True, kw_only=True):
     """An on-call shift, or a gap in which nobody is on call. Times are seconds since the epoch."""
 
     names: Annotated[list[str], Meta(description="The names of `contacts`.")]
+    shadow_names: Annotated[list[str], Meta(description="The names of `shadows`.")]
 
 
 def list_shifts(call: Call) -> Response:
@@ -50,13 +52,15 @@ def list_shifts(call: Call) -> Response:
     rota = rota_with_absences(call, ROTAS.thing.find(call))
     page, listed = take_page(shifts.between(rota, since, until), after=query.after, limit=query.limit)
     names = names_of(call, rota.contacts())
-    data = [
-        NamedShift(
-            shift.start, shift.stop, shift.contacts, shift.reason, [names.get(one, one) for one in shift.contacts]
-        )
-        for shift in listed
-    ]
-    return page_of(page, data)
+    return page_of(page, [name_shift(shift, names) for shift in listed])
+
+
+def name_shift(shift: shifts.Shift, names: Mapping[str, str]) -> NamedShift:
+    return NamedShift(
+        **msgspec.structs.asdict(shift),
+        names=[names.get(contact, contact) for contact in shift.contacts],
+        shadow_names=[names.get(contact, contact) for contact in shift.shadows],
+    )
 
 
 def time_or_now(call: Call, given: float | None, field: str) -> float:

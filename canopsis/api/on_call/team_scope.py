@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from canopsis.api.http.call import Call
-from canopsis.core.on_call import rota
+from canopsis.core.on_call import rota, team
 from canopsis.core.on_call.absences import Attendance
 from canopsis.core.on_call.team import Team
 from canopsis.errors import RequestError
@@ -29,7 +29,14 @@ def read_attendance(call: Call) -> Attendance:
 
 def find_own_rota_ids(call: Call) -> set[str] | None:
     """Return the ids of the rotas that the caller may access, or None for all. Raises StoreError."""
-    return None if call.scope is None else {team.rota for team in _find_teams(call)}
+    return None if call.scope is None else {rota_id for team in _find_teams(call) for rota_id in team.rota_ids}
+
+
+def find_team_rota_ids(call: Call, team_id: str) -> list[str]:
+    """Return the ids of a team's rotas, or none if there is no such team. Raises StoreError."""
+    stored = call.ask(rules.get_all, team.KIND.name, [team_id]).values()
+    teams = parse_usable(team.KIND, [rules.without_metadata(document) for document in stored])
+    return [rota_id for _, parsed in teams for rota_id in parsed.rota_ids]
 
 
 def is_own_rota(call: Call, rota_id: str) -> bool:

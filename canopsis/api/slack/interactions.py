@@ -53,7 +53,6 @@ ENGLISH: Texts = {
     "on_call_until": "{rota}: {person} until {time}, then {next}.",
     "second_on_call": "Second on call: {person}.",
     "nobody": "nobody",
-    "inactive": "{name} (disabled, so not paged)",
 }
 
 
@@ -173,9 +172,7 @@ def _describe_duty(duty: Mapping[str, Any], texts: Texts) -> str:
 
 
 def _describe_person(person: Mapping[str, Any] | None, texts: Texts) -> str:
-    if person is None:
-        return texts["nobody"]
-    return texts["inactive"].format(name=person["name"]) if person.get("inactive") else str(person["name"])
+    return texts["nobody"] if person is None else str(person["name"])
 
 
 def _explain(error: Exception, texts: Texts) -> str:

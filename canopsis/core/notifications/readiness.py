@@ -29,11 +29,10 @@ DAYS = 14
 
 _STEPS_PER_AUDIENCE = 20
 
-Reason = Literal["gap", "inactive", "no-channel", "push-only", "no-reminders"]
+Reason = Literal["gap", "no-channel", "push-only", "no-reminders"]
 
 _WORDING: Mapping[Reason, tuple[str, str]] = {
     "gap": ("", "add an override with canopsis on-call override"),
-    "inactive": (", but their user is disabled or deleted", "replace them with canopsis on-call replace"),
     "no-channel": (", but has no working channel", "fix their channels or the mail server, then send a test"),
     "push-only": (", but has only push, which Do Not Disturb silences", "add an SMS or a call"),
     "no-reminders": (", but has no address for shift reminders", "add a mail address to the contact"),
@@ -52,6 +51,7 @@ class ReadinessFinding(msgspec.Struct, frozen=True):
     rule: Annotated[str, Meta(description="The notification rule that reaches nobody in this gap.")] = ""
     team: Annotated[str, Meta(description="The name of the team for whose alarms it reaches nobody.")] = ""
     later_gaps: Annotated[int, Meta(description="How many more gaps the rule has in the days checked.")] = 0
+    rota_name: str = ""
 
     def as_problem(self) -> Problem:
         problem, remedy = _WORDING[self.reason]
@@ -62,7 +62,12 @@ class ReadinessFinding(msgspec.Struct, frozen=True):
             remedy = "cover these hours in a rota, or add a recipient to the rule"
             return Problem("warning", f"rule {self.rule}", f"reaches nobody{team} {period}{later}", remedy)
         who = one_line(self.name, MAX_NAME) or "nobody"
-        return Problem("warning", f"rota {self.rota}", f"{who} is on call {period}{problem}", remedy)
+        return Problem(
+            "warning",
+            f"rota {one_line(self.rota_name, MAX_NAME) or self.rota}",
+            f"{who} is on call {period}{problem}",
+            remedy,
+        )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -145,19 +150,23 @@ class ReadinessCheck:
         reported: set[str] = set()
         for shift in shifts.between(rota, now, now + DAYS * 86_400):
             if shift.reason == "gap":
-                yield ReadinessFinding(rota=rota.id, reason="gap", start=shift.start, stop=shift.stop)
+                yield ReadinessFinding(rota.id, "gap", start=shift.start, stop=shift.stop, rota_name=rota.name)
             for contact in shift.contacts[:2]:
                 if contact not in reported and (reason := self._find_problem(contact, shift.start)):
                     reported.add(contact)
                     person = self.directory.contacts.get(contact)
                     name = person.name if person and person.name else contact
                     yield ReadinessFinding(
-                        rota=rota.id, reason=reason, start=shift.start, stop=shift.stop, contact=contact, name=name
+                        rota.id,
+                        reason,
+                        start=shift.start,
+                        stop=shift.stop,
+                        contact=contact,
+                        name=name,
+                        rota_name=rota.name,
                     )
 
     def _find_problem(self, contact_id: str, at: float) -> Reason | None:
-        if contact_id in self.directory.inactive:
-            return "inactive"
         person, addresses = self.directory.contacts.get(contact_id), [f"contact:{contact_id}"]
         if person is None:
             return "no-channel"

@@ -1,4 +1,4 @@
-"""Decides which shift reminders, notices of moved shifts and handover announcements are due.
+"""Decides which shift reminders and handover announcements are due.
 
 Each decision compares the rotas with a stored record of what the recipients already know. The key of a notice depends
 only on that record and on the shifts, so repeating a decision after a crash produces the same notice.
@@ -14,12 +14,13 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.core.notifications.messages.wording import MAX_LISTED, format_time
+from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.recipients.receiver import Receiver, find_receiver
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
 
 OUTBOX_PREFIX = "shifts:"
@@ -39,12 +40,10 @@ class PrimaryShift(msgspec.Struct, frozen=True, order=True):
     contact: str
 
 
-class KnownShifts(msgspec.Struct, frozen=True):
-    """The record of a contact's running and next shifts: all those between ``at`` and ``until``."""
+class SentReminders(msgspec.Struct, frozen=True):
+    """The record that a contact has had the reminders that were due until ``at``."""
 
     at: float
-    until: float
-    shifts: list[PrimaryShift]
 
 
 class KnownPrimary(msgspec.Struct, frozen=True):
@@ -92,70 +91,38 @@ def announce_handover(
     return KnownPrimary(now, first), [ShiftNotice(f"handover {known.at} {first}", subject, "\n".join(lines))]
 
 
-def notify_contact(
+def remind_contact(
     person: Contact,
-    known: KnownShifts | None,
+    sent: SentReminders | None,
     *,
     coming: Sequence[PrimaryShift],
     rotas: Mapping[str, Rota],
     now: float,
-    horizon: float,
-) -> tuple[KnownShifts, list[ShiftNotice]]:
-    """Return the contact's new record, and the reminders and the notice of a moved shift that are due.
+) -> tuple[SentReminders, list[ShiftNotice]]:
+    """Return the contact's new record, and the reminders that are due. ``coming`` has the contact's sorted shifts."""
+    if sent is None:
+        return SentReminders(now), []
 
-    ``coming`` has the contact's sorted shifts from ``now`` to ``horizon``.
-    """
-    # The record reaches a second past the next shift, so that an extension of that shift counts as a change.
-    until = min(next((shift.stop + 1 for shift in coming if shift.start > now), inf), horizon)
-    record = KnownShifts(now, until, [shift for shift in coming if shift.start < until])
-    if known is None:
-        return record, []
-
-    def zone_for(shift: PrimaryShift) -> tzinfo:
-        return zone_of(person.timezone or (rotas[shift.rota].timezone if shift.rota in rotas else "UTC"))
-
-    def rota_name(shift: PrimaryShift) -> str:
-        return (rotas[shift.rota].name if shift.rota in rotas else "") or shift.rota
-
-    def describe(listed: Sequence[PrimaryShift]) -> str:
-        lines = [
-            f"{rota_name(shift)}, {_describe_period(shift, zone_for(shift), now)}"
-            for shift in listed
-            if shift.stop > now
-        ]
-        return "\n".join(lines[:MAX_LISTED]) or "no shift"
-
-    name, notices = person.name or person.id, []
-    has_moved = _clip(known.shifts, now, known.until) != _clip(coming, now, known.until)
-    if has_moved:
-        key = f"moved {known.at} {[(shift.rota, int(min(shift.stop, known.until))) for shift in record.shifts]}"
-        text = f"New: {describe(record.shifts)}\nBefore: {describe(known.shifts)}"
-        notices.append(ShiftNotice(key, f"The next on-call shift of {name} has changed", text))
-
-    leads = person.reminder_leads()
+    leads, notices = person.reminder_leads(), []
     for shift in coming:
-        due = [lead for lead in leads if known.at < shift.start - lead <= now]
-        is_just_reported = has_moved and shift in record.shifts
-        if due and shift.start > now and not is_just_reported:
+        due = [lead for lead in leads if sent.at < shift.start - lead <= now]
+        if due and shift.start > now:
+            rota = rotas[shift.rota]
+            rota_name, zone = rota.name or rota.id, zone_of(person.timezone or rota.timezone)
             # After an outage, several reminders of one shift may be due. One is enough.
             key = f"reminder {shift.rota} {shift.start:.0f} {min(due):.0f}"
-            start = format_time(shift.start, zone_for(shift))
-            subject = f"Reminder: {name} is on call for {rota_name(shift)} from {start}"
-            notices.append(ShiftNotice(key, subject, f"Shift: {describe([shift])}"))
+            start = format_time(shift.start, zone)
+            subject = f"Reminder: {person.name or person.id} is on call for {rota_name} from {start}"
+            period = describe_period(Period(shift.start, shift.stop), zone, now)
+            notices.append(ShiftNotice(key, subject, f"Shift: {rota_name}, {period}"))
 
-    has_begun = any(known.at < shift.start <= now for shift in known.shifts)
-    is_outdated = has_begun or not 0 <= now - known.at < _MAX_RECORD_AGE
-    return (record if notices or is_outdated else known), notices
-
-
-def _clip(listed: Sequence[PrimaryShift], since: float, until: float) -> set[tuple[str, float, float]]:
-    clipped = ((shift.rota, max(shift.start, since), min(shift.stop, until)) for shift in listed)
-    return {(rota, start, stop) for rota, start, stop in clipped if start < stop}
+    is_outdated = not 0 <= now - sent.at < _MAX_RECORD_AGE
+    return (SentReminders(now) if notices or is_outdated else sent), notices
 
 
-def _describe_period(shift: PrimaryShift, zone: tzinfo, now: float) -> str:
-    start = format_time(shift.start, zone) if shift.start > now else "now"
-    stop = format_time(shift.stop, zone) if shift.stop < inf else "further notice"
+def describe_period(period: Period, zone: tzinfo, now: float) -> str:
+    start = format_time(period.start, zone) if period.start > now else "now"
+    stop = format_time(period.stop, zone) if period.stop < inf else "further notice"
     return f"from {start} until {stop}"
 
 

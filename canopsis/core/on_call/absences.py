@@ -78,10 +78,15 @@ KIND: ConfigKind[Absence] = ConfigKind("absence", Absence)
 
 
 class RotaWithAbsences(Rota, kw_only=True):
-    """A rota with the absences of its people, the oldest first. It is never stored."""
+    """A rota with what keeps its people from being on call. It is not configuration.
 
-    absences: Sequence[Absence]
-    active_contacts: Collection[str]
+    Attributes:
+        absences: The absences of its people, the oldest first.
+        inactive: Those of its people who cannot be notified, because their user is disabled or deleted.
+    """
+
+    absences: Sequence[Absence] = ()
+    inactive: frozenset[str] = frozenset()
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
         stand_ins = (absence.replacement for absence in self.absences if absence.stop.timestamp() > since)
@@ -89,6 +94,8 @@ class RotaWithAbsences(Rota, kw_only=True):
 
     def overrules_absence(self, override: Override, now: float) -> bool:
         """Return whether the contact of an override is away, and was given the override all the same."""
+        if override.contact in self.inactive:
+            return False
         own = [absence for absence in self.absences if absence.contact == override.contact and absence.includes(now)]
         return bool(own) and all(override_key(self.id, override) in absence.overruled_by for absence in own)
 
@@ -96,33 +103,41 @@ class RotaWithAbsences(Rota, kw_only=True):
         """Return the absences of other contacts that were known when an override for a later place was added."""
         return [absence for absence in self.absences if override_key(self.id, override) in absence.later_overrides]
 
+    def is_available(self, contact: str, now: float) -> bool:
+        is_away = any(absence.contact == contact and absence.includes(now) for absence in self.absences)
+        return not is_away and contact not in self.inactive
+
     def without_absent(self, order: Sequence[str], now: float) -> list[str]:
-        """Return an on-call order in which each absent contact is replaced by their stand-in, or else left out."""
+        """Return those of an on-call order who are present or, if nobody is, the stand-in of last resort."""
+        last_resorts = [
+            absence.replacement
+            for absence in self.absences
+            if absence.is_replacement_last_resort and absence.contact in order and absence.includes(now)
+        ]
+        return self.list_present(order, now) or [name for name in last_resorts if name not in self.inactive][-1:]
+
+    def list_present(self, order: Sequence[str], now: float) -> list[str]:
+        """Return an on-call order with stand-ins for absent contacts, and without anybody else who is unavailable."""
         stand_ins: dict[str, str] = {}
-        last_resort: list[str] = []
         for absence in self.absences:
             if absence.includes(now):
                 stand_ins[absence.contact] = absence.replacement or stand_ins.get(absence.contact, "")
-                if absence.is_replacement_last_resort and absence.contact in order:
-                    last_resort = [absence.replacement]
 
         present: list[str] = []
-        for place, scheduled in enumerate(order):
+        for scheduled in order:
             contact, tried = scheduled, set()
             # A stand-in can be away too, and have a stand-in of their own.
             while contact in stand_ins and contact not in tried:
                 tried.add(contact)
                 contact = stand_ins[contact]
-            keeps_own_place = contact == scheduled and place == len(present)
-            is_eligible = keeps_own_place or contact in self.active_contacts
-            if is_eligible and contact not in stand_ins and contact not in present:
+            if contact and contact not in self.inactive and contact not in stand_ins and contact not in present:
                 present.append(contact)
-        return present or last_resort
+        return present
 
 
 @dataclass(frozen=True)
 class Attendance:
-    """The absences of a site, and the ids of the contacts that can stand in because they are notified."""
+    """The absences of a site, and the ids of the contacts that can be on call because they are notified."""
 
     absences: Sequence[Absence] = ()
     active_contacts: Collection[str] = ()
@@ -134,10 +149,11 @@ class Attendance:
     def apply(self, rota: Rota) -> Rota:
         """Return the rota from which to compute the shifts of a stored rota."""
         applicable = [absence for absence in self.absences if absence.applies_to(rota.id)]
-        if not applicable:
-            return rota
         people = set(rota.contacts())
         while stand_ins := {absence.replacement for absence in applicable if absence.contact in people} - people:
             people |= stand_ins
         own = [part for absence in applicable if absence.contact in people for part in absence.split_for(rota.id)]
-        return RotaWithAbsences(**structs.asdict(rota), absences=own, active_contacts=self.active_contacts)
+        inactive = frozenset(person for person in people if person and person not in self.active_contacts)
+        if not own and not inactive:
+            return rota
+        return RotaWithAbsences(**structs.asdict(rota), absences=own, inactive=inactive)

@@ -36,13 +36,14 @@ def of_rota(rota: Rota, names: Mapping[str, str], now: float) -> str:
 
 
 def of_contact(contact: str, rotas: Sequence[Rota], now: float) -> str:
-    """Return an iCalendar file with the shifts in which a contact is first or second on call."""
+    """Return an iCalendar file with the shifts in which a contact is first or second on call, or a shadow."""
     return _calendar(contact, merge(*(_contact_events(contact, rota, now) for rota in rotas)), now)
 
 
 def _contact_events(contact: str, rota: Rota, now: float) -> Iterator[_Event]:
     def title_in(shift: Shift) -> str:
-        return dict(zip(shift.contacts, _TITLES, strict=False)).get(contact, "")
+        titles = dict.fromkeys(shift.shadows, "Shadow") | dict(zip(shift.contacts, _TITLES, strict=False))
+        return titles.get(contact, "")
 
     return (_event(rota, list(shifts), title) for title, shifts in groupby(_shifts(rota, now), title_in) if title)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Annotated
 
 import msgspec
@@ -34,9 +34,10 @@ class Duty(msgspec.Struct):
     next: Annotated[Person | None, Meta(description="The first on call from `until` on.")]
     gap: Annotated[Shift | None, Meta(description="The running or the next time in which nobody is on call.")]
     name: Annotated[str, Meta(description="The name of the rota; empty if it has none.")] = ""
+    shadows: Annotated[list[Person], Meta(description="Who is paged together with `first`, but does not count.")] = []
 
 
-def duty_of(rota: Rota, now: float, names: Mapping[str, str], inactive: Collection[str] = ()) -> Duty:
+def duty_of(rota: Rota, now: float, names: Mapping[str, str]) -> Duty:
     """Return the on-call status of a rota at ``now``. ``names`` maps contact ids to display names."""
     shifts = between(rota, now, now + LOOKAHEAD)
     current = next(shifts)
@@ -49,11 +50,9 @@ def duty_of(rota: Rota, now: float, names: Mapping[str, str], inactive: Collecti
             break
 
     def person_at(shift: Shift, index: int) -> Person | None:
-        return next(
-            (Person(contact, names.get(contact, contact), contact in inactive) for contact in shift.contacts[index:]),
-            None,
-        )
+        return next((Person(contact, names.get(contact, contact)) for contact in shift.contacts[index:]), None)
 
     first, second = person_at(current, 0), person_at(current, 1)
     until, next_person = (following.start, person_at(following, 0)) if following else (None, None)
-    return Duty(rota.id, rota.description, first, second, until, next_person, gap, name=rota.name)
+    shadows = [Person(contact, names.get(contact, contact)) for contact in current.shadows]
+    return Duty(rota.id, rota.description, first, second, until, next_person, gap, name=rota.name, shadows=shadows)

@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
-from datetime import UTC, datetime, timedelta
+from collections.abc import Mapping, Sequence
 from math import inf
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar
 
 import msgspec
-from msgspec import Meta
+from msgspec import Meta, structs
 
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
+from canopsis.core.on_call.layer import (
+    CONTACT_HINT,
+    FirstTurn,
+    Hours,
+    Members,
+    Offset,
+    RotaLayer,
+    TurnLength,
+    Turns,
+    check_year,
+)
 from canopsis.core.references.fields import RECIPIENT, ContactId, refers_to
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject, Time, with_zone_offsets
-from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.schedules.holidays import parse_holiday
-from canopsis.core.schedules.hours import weekly
-from canopsis.core.schedules.schedule import YEARS, Schedule
 from canopsis.core.schedules.zones import zone_of
 from canopsis.core.text import MAX_NAME
 from canopsis.errors import InputError
@@ -29,14 +35,7 @@ MAX_PLACE = 9
 
 OnCallPosition = Annotated[int, Meta(description="1 for the first on call, 2 for the second.", ge=1, le=MAX_PLACE)]
 
-TurnCounting = Literal["covered", "all"]
-
-_MONTHS = re.compile(r"([1-9]|1[0-2]) ?(?:mo|months?)")
-_TURNS_DESCRIPTION = (
-    "Whether a turn that lies wholly outside the hours uses up a member's turn. In a new rota, it does not."
-)
-_MIN_TURN_SECONDS = 3600
-_CONTACT_HINT = "the id of a contact, such as alice"
+_LAYERS_DESCRIPTION = "Further members with their own turns and hours. A later layer wins while it has somebody."
 
 
 class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -52,34 +51,30 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     def check(self, path: str = "") -> None:
         """Validate the override, or raise InputError. ``path`` is the prefix for field names in the error."""
         if not ID.fullmatch(self.contact):
-            raise InputError(f"{path}contact", self.contact, _CONTACT_HINT)
-        _check_year(self.start, f"{path}start")
-        _check_year(self.stop, f"{path}stop")
+            raise InputError(f"{path}contact", self.contact, CONTACT_HINT)
+        check_year(self.start, f"{path}start")
+        check_year(self.stop, f"{path}stop")
         # Compare in whole seconds, because the database truncates times and could make them equal.
         if int(self.stop.timestamp()) <= int(self.start.timestamp()):
             raise InputError(f"{path}stop", self.stop.isoformat(), "a time after start")
 
 
 class Rota(ConfigObject, kw_only=True):
-    """An on-call rotation of contacts. The member whose turn comes next is the second on call."""
+    """An on-call schedule, made of layers. The rota's own `members`, `start`, `every` and `hours` are the first one."""
 
     name: Annotated[str, Meta(description="The name on screens; empty: the id.", max_length=255)] = ""
-    members: Annotated[
-        list[ContactId], Meta(description="The people, in the order of their turns.", max_length=100)
-    ] = msgspec.field(default_factory=list)
-    start: Annotated[Time | None, Meta(description="The first member's first turn begins at this time.")] = None
+    members: Members = msgspec.field(default_factory=list)
+    start: FirstTurn = None
     timezone: Annotated[
         str, Meta(description="Handovers and hours follow the clocks of this zone, such as Europe/Paris.")
     ] = "UTC"
-    every: Annotated[Duration, duration("The length of a turn.", "12h, 1d, 2w or 1mo")] = "1w"
-    hours: Annotated[
-        list[str],
-        Meta(description="Covers only these hours, such as Mon-Fri 18:00-09:00; empty: all.", max_length=20),
-    ] = msgspec.field(default_factory=list)
-    turns: Annotated[
-        TurnCounting | None,
-        Meta(title="Turns that count", description=_TURNS_DESCRIPTION, extra_json_schema={"x-with": "hours"}),
-    ] = None
+    every: TurnLength = "1w"
+    hours: Hours = msgspec.field(default_factory=list)
+    turns: Turns = None
+    offset: Offset = 0
+    layers: Annotated[list[RotaLayer], Meta(description=_LAYERS_DESCRIPTION, max_length=20)] = msgspec.field(
+        default_factory=list
+    )
     overrides: Annotated[
         list[Override],
         Meta(description="Temporary replacements. If two overlap, the later entry wins.", max_length=MAX_OVERRIDES),
@@ -97,13 +92,15 @@ class Rota(ConfigObject, kw_only=True):
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
-        """Return a rota document with the zone's UTC offset added to its local times, also in its overrides."""
+        """Return a rota document with the zone's UTC offset added to its local times, also the nested ones."""
         converted = with_zone_offsets(document, zone, recurs=True)
         if isinstance(given := document.get("overrides"), list):
             converted["overrides"] = [
                 with_zone_offsets(override, zone, recurs=False) if isinstance(override, dict) else override
                 for override in given
             ]
+        if isinstance(layers := document.get("layers"), list):
+            converted["layers"] = [_layer_in_zone(layer, index, zone) for index, layer in enumerate(layers)]
         return converted
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
@@ -113,42 +110,64 @@ class Rota(ConfigObject, kw_only=True):
             for index, override in enumerate(self.overrides)
             if override.stop.timestamp() > since
         }
-        return substitutes | {member: f"members[{index}]" for index, member in enumerate(self.members)}
+        in_layers = {
+            member: f"layers[{layer_index}].members[{index}]"
+            for layer_index, layer in enumerate(self.layers)
+            for index, member in enumerate(layer.members)
+        }
+        return substitutes | in_layers | {member: f"members[{index}]" for index, member in enumerate(self.members)}
 
-    def turn_months(self) -> int:
-        """Return how many calendar months each member stays on call, or 0 if the rota uses a fixed duration."""
-        match = _MONTHS.fullmatch(self.every.strip().lower()) if isinstance(self.every, str) else None
-        return int(match[1]) if match else 0
+    def list_layers(self) -> list[RotaLayer]:
+        """Return all layers, the lowest first, each with its zone. The rota's own members are the lowest."""
+        layers = [structs.replace(layer, timezone=layer.timezone or self.timezone) for layer in self.layers]
+        return [self._own_layer(), *layers] if self.members or not layers else layers
 
-    def turn(self) -> timedelta:
-        """Return how long each member stays on call, in wall-clock time. Not for monthly rotas. Raises InputError."""
-        try:
-            return timedelta(seconds=round(seconds_of(self.every, "every", _MIN_TURN_SECONDS)))
-        except InputError as error:
-            raise InputError("every", self.every, f"{error.allowed}; or calendar months, from 1mo to 12mo") from None
+    def with_turns_of(self, layers: Sequence[RotaLayer]) -> Rota:
+        """Return the rota with the ``turns`` and ``offset`` of ``layers``, a changed copy of ``list_layers()``."""
+        has_own_layer = len(layers) > len(self.layers)
+        own = layers[0] if has_own_layer else RotaLayer()
+        further = [
+            structs.replace(written, turns=layer.turns, offset=layer.offset)
+            for written, layer in zip(self.layers, layers[1:] if has_own_layer else layers, strict=True)
+        ]
+        return structs.replace(self, turns=own.turns, offset=own.offset, layers=further)
 
-    def schedules(self) -> list[Schedule]:
-        """Return a weekly schedule for each entry of ``hours``. Raises InputError."""
-        return [weekly(text, self.timezone, f"hours[{index}]") for index, text in enumerate(self.hours)]
+    def _own_layer(self) -> RotaLayer:
+        return RotaLayer(
+            members=self.members,
+            start=self.start,
+            timezone=self.timezone,
+            every=self.every,
+            hours=self.hours,
+            turns=self.turns,
+            offset=self.offset,
+        )
 
     def check(self) -> None:
         super().check()
         zone_of(self.timezone)
-        if not self.turn_months():
-            self.turn()
-        self.schedules()
+        self._own_layer().check()
+        self._check_layers()
         for index, text in enumerate(self.holidays):
             parse_holiday(text, f"holidays[{index}]")
         self._check_announce()
-        if self.start is not None:
-            _check_year(self.start, "start")
-        elif self.members:
-            raise InputError.missing("start", None, "the first handover, such as 2026-01-05T09:00")
-        for index, member in enumerate(self.members):
-            if not ID.fullmatch(member):
-                raise InputError(f"members[{index}]", member, _CONTACT_HINT)
         for index, override in enumerate(self.overrides):
             override.check(f"overrides[{index}].")
+
+    def _check_layers(self) -> None:
+        for index, layer in enumerate(self.layers):
+            try:
+                if not layer.members:
+                    raise InputError.missing("members", [], "at least one contact, or remove the layer")
+                structs.replace(layer, timezone=layer.timezone or self.timezone).check()
+            except InputError as error:
+                raise error.at(f"layers[{index}].{error.field}") from None
+        if self.members or not self.layers:
+            return
+        for field, value, default in (("hours", self.hours, []), ("every", self.every, "1w")):
+            if value != default:
+                problem, advice = "it applies only to the rota's own members", "Move it into the layers"
+                raise InputError(field, value, f"{field} in each layer", problem=problem, advice=advice)
 
     def _check_announce(self) -> None:
         for index, text in enumerate(self.announce):
@@ -158,10 +177,13 @@ class Rota(ConfigObject, kw_only=True):
                 )
 
 
-def _check_year(moment: Time, field: str) -> None:
-    # Check the year in UTC, because the database returns times in UTC.
-    if not 0 <= moment.timestamp() < datetime(YEARS.stop, 1, 1, tzinfo=UTC).timestamp():
-        raise InputError(field, moment.isoformat(), f"a time from {YEARS[0]} to {YEARS[-1]}")
+def _layer_in_zone(layer: object, index: int, rota_zone: str) -> object:
+    if not isinstance(layer, dict) or not isinstance(zone := layer.get("timezone") or rota_zone, str):
+        return layer
+    try:
+        return with_zone_offsets(layer, zone, recurs=True)
+    except InputError as error:
+        raise error.at(f"layers[{index}].{error.field}") from None
 
 
-KIND: ConfigKind[Rota] = ConfigKind("rota", Rota, columns=("members", "every"), filled=("overrides", "turns"))
+KIND: ConfigKind[Rota] = ConfigKind("rota", Rota, columns=("members", "every"), filled=("overrides", "turns", "offset"))

@@ -1,4 +1,4 @@
-"""Teams: their members, rota and manager. One notification rule can escalate for all of them."""
+"""Teams: their members, rotas and manager. One notification rule can escalate for all of them."""
 
 from __future__ import annotations
 
@@ -21,8 +21,17 @@ class Team(ConfigObject, kw_only=True):
     members: Annotated[list[ContactId], Meta(description="The contacts in the team.", max_length=100)] = msgspec.field(
         default_factory=list
     )
-    rota: Annotated[RotaId, Meta(description="Decides who is on call. Without one, all members are notified.")] = ""
+    rota: Annotated[
+        RotaId | Annotated[list[RotaId], Meta(max_length=20)],
+        Meta(description="One or more rotas that decide who is on call. Without one, all members are notified."),
+    ] = ""
     manager: Annotated[ContactId, Meta(description="The contact that a rule can escalate to.")] = ""
+
+    @property
+    def rota_ids(self) -> list[str]:
+        if isinstance(self.rota, list):
+            return self.rota
+        return [self.rota] if self.rota else []
 
     def check(self) -> None:
         super().check()
@@ -35,8 +44,8 @@ class Team(ConfigObject, kw_only=True):
     def references(self) -> dict[str, tuple[str, str]]:
         """Map each field that refers to a contact or rota to its target, as in ``{"manager": ("contact", "ann")}``."""
         by_field = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
-        if self.rota:
-            by_field["rota"] = "rota", self.rota
+        for index, rota_id in enumerate(self.rota_ids):
+            by_field[f"rota[{index}]" if isinstance(self.rota, list) else "rota"] = "rota", rota_id
         if self.manager:
             by_field["manager"] = "contact", self.manager
         return by_field
@@ -46,7 +55,7 @@ class Team(ConfigObject, kw_only=True):
         if role == MANAGER:
             return [f"contact:{self.manager}"] if self.manager else []
         if self.rota and role != MEMBERS:
-            return [f"rota:{self.rota}" if place == 1 else f"rota:{self.rota}/{place}"]
+            return [f"rota:{rota_id}" if place == 1 else f"rota:{rota_id}/{place}" for rota_id in self.rota_ids]
         return [f"contact:{member}" for member in self.members] if place == 1 else []
 
 

@@ -97,7 +97,7 @@ def _likely_zone(contact: str, settings: ReportSettings, rotas: Sequence[Rota]) 
     if settings.timezone != _UTC:
         return settings.timezone
     with_zone = [rota for rota in rotas if rota.timezone != _UTC]
-    own = [rota for rota in with_zone if contact in rota.members]
+    own = [rota for rota in with_zone if any(contact in layer.members for layer in rota.list_layers())]
     return mode(sorted(rota.timezone for rota in own or with_zone)) if with_zone else _UTC
 
 

@@ -11,13 +11,13 @@ import msgspec
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.shift_notices import (
     KnownPrimary,
-    KnownShifts,
     PrimaryShift,
+    SentReminders,
     ShiftNotice,
     announce_handover,
     find_quiet_destinations,
     list_primary_shifts,
-    notify_contact,
+    remind_contact,
 )
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.duty import LOOKAHEAD
@@ -32,7 +32,7 @@ _CACHE_SECONDS = 86_400
 
 
 class _Decision(NamedTuple):
-    record: KnownPrimary | KnownShifts
+    record: KnownPrimary | SentReminders
     notices: list[ShiftNotice]
     addresses: Sequence[str]
 
@@ -98,16 +98,14 @@ class ShiftNotices:
     def _check_contact(
         self, person: Contact, rotas: list[Rota], stored: Document | None, now: float
     ) -> _Decision | None:
-        known = msgspec.convert(stored, KnownShifts) if stored else None
+        known = msgspec.convert(stored, SentReminders) if stored else None
         coming = (shift for rota in rotas for shift in self._list_coming_shifts(rota, now))
-        record, notices = notify_contact(
+        record, notices = remind_contact(
             person,
             known,
             coming=sorted(shift for shift in coming if shift.contact == person.id),
             rotas=self._rotas,
             now=now,
-            # Another host may take over with an older cache, which must still reach this far.
-            horizon=now + LOOKAHEAD - 2 * _CACHE_SECONDS,
         )
         return None if record == known else _Decision(record, notices, [f"contact:{person.id}"])
 

@@ -10,6 +10,7 @@ from time import monotonic
 from canopsis.core.notifications.recipients import directory
 from canopsis.core.reports import report_schedule, report_settings
 from canopsis.engines.incidents.timelines import copy_due_timeline
+from canopsis.engines.on_call.shift_changes import ShiftChanges
 from canopsis.engines.on_call.shift_notices import ShiftNotices
 from canopsis.engines.reports.expired_alarms import RetentionSweep, finish_deletion
 from canopsis.engines.reports.expired_history import HistorySweep
@@ -26,6 +27,7 @@ RUN_SECONDS = 2.0
 class ReportEngine(Engine):
     def __init__(self) -> None:
         self._declared = LiveDeclared([report_settings.KIND, report_schedule.KIND, *directory.KINDS])
+        self._shift_changes = ShiftChanges(self.failed_items)
         self._shift_notices = ShiftNotices(self.failed_items)
         self._summing = Summing(self.failed_items)
         self._retention = RetentionSweep(self.failed_items)
@@ -42,7 +44,8 @@ class ReportEngine(Engine):
         settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)
         applied = ctx.ask(retention.read, retention.ALARMS)
         effects = (
-            self._shift_notices.step(declared, now, ctx)
+            self._shift_changes.step(declared, now, ctx)
+            or self._shift_notices.step(declared, now, ctx)
             or copy_due_timeline(now, ctx, self.failed_items)
             or finish_deletion(applied, ctx)
             or self._summing.step(settings, now, ctx)

@@ -116,11 +116,11 @@ class _AccountConverter:
             if schedule.team == team.id
             for rota in self._rotas[schedule.id]
         ]
-        rota = rotas[0] if len(rotas) == 1 else ""
+        rota = rotas[0] if len(rotas) == 1 else rotas or ""
         if team_id := self._add("team", team.name, {"name": team.name, "members": members, "rota": rota}, where=where):
             self._teams[team.id] = team_id
             if len(rotas) > 1:
-                self.result.note(where, f"Choose its rota from {', '.join(rotas)}. Until then it means all members.")
+                self.result.note(where, f"Whoever is on call in any of {', '.join(rotas)} is on call for it.")
 
     def add_rule(self, policy: EscalationPolicy) -> None:
         where = f"escalation policy {policy.name}"

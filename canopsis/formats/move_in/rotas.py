@@ -14,7 +14,8 @@ from datetime import UTC, datetime
 
 import msgspec
 
-from canopsis.core.on_call.rota import Override, Rota, TurnCounting
+from canopsis.core.on_call.layer import TurnCounting
+from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.on_call.shifts import between
 from canopsis.core.schedules.hours import WEEK
 from canopsis.errors import InputError

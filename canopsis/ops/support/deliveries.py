@@ -60,8 +60,7 @@ def check_templates(db: Store) -> Iterator[Problem]:
 
 def check_readiness(db: Store, now: float) -> list[Problem]:
     """Return the warnings of the on-call readiness check. Raises StoreError."""
-    # The status already reports inactive contacts.
-    return [rota.as_problem() for rota in on_call_readiness.check_rotas(db, now) if rota.reason != "inactive"]
+    return [rota.as_problem() for rota in on_call_readiness.check_rotas(db, now)]
 
 
 def check_mail_servers(db: Store) -> Iterator[Problem]:

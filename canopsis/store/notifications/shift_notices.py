@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from canopsis.core.notifications.paging.outgoing import notification_id
-from canopsis.core.notifications.shift_notices import OUTBOX_PREFIX, KnownPrimary, KnownShifts, ShiftNotice
+from canopsis.core.notifications.shift_notices import OUTBOX_PREFIX, KnownPrimary, SentReminders, ShiftNotice
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Insert, Upsert
 from canopsis.store.notifications import applied_config, outbox
@@ -29,7 +29,7 @@ def record_id(owner: str) -> str:
     return _ID_PREFIX + owner
 
 
-def build_upsert(owner: str, record: KnownPrimary | KnownShifts) -> Upsert:
+def build_upsert(owner: str, record: KnownPrimary | SentReminders) -> Upsert:
     return Upsert(record_id(owner), {"$set": msgspec.to_builtins(record)})
 
 

@@ -37,17 +37,16 @@ def on_call(rota: Rota, overrides: tuple[Override, ...], moment: float) -> list[
 
 
 def without_absent(line: list[str], leaves: tuple[Absence | DisableUser, ...], moment: float) -> list[str]:
-    """Put stand-ins in the place of those who are away. A disabled user neither stands in nor moves up."""
+    """Put stand-ins in the place of those who are away. A disabled user's turns go to the next member."""
     begun = [leave for leave in leaves if leave.at <= moment]
     away = {leave.contact: leave.replacement for leave in begun if isinstance(leave, Absence) and moment < leave.until}
     disabled = {leave.contact for leave in begun if isinstance(leave, DisableUser)}
     present: list[str] = []
-    for place, scheduled in enumerate(line):
+    for scheduled in line:
         person = scheduled
         for _ in away:
             person = away.get(person, person)
-        has_moved = (person, len(present)) != (scheduled, place)
-        if person and person not in (*away, *present) and not (has_moved and person in disabled):
+        if person and person not in (*away, *disabled, *present):
             present.append(person)
     return present
 

@@ -227,7 +227,7 @@ def test_the_command_warns_about_contacts_that_refer_to_a_deleted_user(run, site
     site.data("DELETE", "/users/alice", role="admin")
     warning = "is not notified, because the user alice is deleted. This affects: rota ops"
     _, row, last_line = run()[1]
-    assert row.startswith("ops | Alice (not notified) | Bob |")
+    assert row.startswith("ops | Bob | - |")
     assert last_line.startswith(f"warning: contact Alice: {warning}; replace")
 
 
@@ -516,12 +516,11 @@ def test_readiness_finds_gaps_and_people_without_a_working_channel(run, site):
     assert findings() == gaps
 
 
-def test_readiness_reports_a_disabled_user_and_reminders_that_have_no_address(site):
+def test_readiness_reports_reminders_that_have_no_address(site):
     sms = {"kind": "receiver", "id": "sms", "notifier": "sms", "settings": {"url": "http://127.0.0.1/"}}
     apply(site, [sms, PEOPLE[1] | {"to": ["sms"], "phone": "+15555550100", "remind": ["1d"]}])
-    users.save(site.db, users.User(name="alice", enabled=False))
     findings = {finding["name"]: finding["reason"] for finding in site.data("GET", "/on-call-readiness")}
-    assert findings == {"Alice": "inactive", "Bob": "no-reminders"}
+    assert findings == {"Bob": "no-reminders"}
 
 
 def test_readiness_finds_the_hours_between_two_rotas_and_the_manual_leaves_none(run, site):

@@ -5,7 +5,7 @@ import pytest
 from canopsis.store import inactive_contacts
 from canopsis.store.access import users
 from canopsis.store.access.users import User
-from tests.servers.store.paging_site import TO_SECOND, PagingSite
+from tests.servers.store.paging_site import TO_SECOND, PagingSite, at
 
 
 @pytest.fixture
@@ -36,6 +36,15 @@ def test_an_open_alarm_escalates_at_once_when_the_user_on_call_is_removed(site, 
     assert recipients(site.run(6)) == ["ann@example.org"]
     remove(site.db, "ann")
     assert recipients(site.run(2)) == ["second"]
+
+
+@pytest.mark.parametrize("remove", [disable, delete])
+def test_the_turn_of_a_removed_user_goes_to_the_next_member(site, remove):
+    site.save("rota", "ops", members=["ann", "bob"], start=at(0))
+    site.rule(to=["rota:ops"])
+    remove(site.db, "ann")
+    site.check(2)
+    assert recipients(site.run(6)) == ["bob@example.org"]
 
 
 def test_the_fallback_stands_in_for_a_disabled_user_until_the_user_is_enabled(site):

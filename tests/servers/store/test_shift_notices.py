@@ -7,6 +7,7 @@ from aiosmtpd.controller import Controller
 from canopsis.core.notifications.recipients import directory
 from canopsis.engines.notification_sender.engine import NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.on_call.shift_changes import ShiftChanges
 from canopsis.engines.on_call.shift_notices import ShiftNotices
 from canopsis.engines.reports.engine import ReportEngine
 from canopsis.runtime.context import StoreContext
@@ -25,7 +26,6 @@ from tests.support.servers import HOST, eventually, free_port
 HOUR, DAY = 3600, 86_400
 OPS = {"members": ["ann", "bob"], "start": at(0), "announce": ["room"]}
 REMINDER = "bob@example.org: Reminder: Bob is on call for ops from Fri 30 Oct 23:00 CET"
-MOVED = "bob@example.org: The next on-call shift of Bob has changed"
 
 
 class Site(Clockwork):
@@ -33,6 +33,14 @@ class Site(Clockwork):
         self.failed = FailedItems()
         notices, declared = ShiftNotices(self.failed), LiveDeclared(directory.KINDS)
         self.beats = {"shifts": lambda now, ctx: notices.step(declared.current(ctx), now, ctx) or Effects()}
+
+    def watch_changes(self):
+        """Also notify changes from now on, and forget the notices of the rotas that exist."""
+        self.save("mail-server", "default", host=HOST, sender="canopsis@example.org")
+        changes, declared = ShiftChanges(self.failed), LiveDeclared(directory.KINDS)
+        self.beats["changes"] = lambda now, ctx: changes.step(declared.current(ctx), now, ctx) or Effects()
+        self.wait(1)
+        self.db[notifications.COLLECTION].delete_many({})
 
     def go_to(self, seconds):
         self.wait(START + seconds - self.now)
@@ -64,43 +72,45 @@ def test_each_reminder_and_handover_is_sent_once_and_rings_no_phone(site):
     assert sent_at == [4 * 24, 7 * 24 - 1, 7 * 24, 14 * 24]
 
 
-@pytest.mark.parametrize(
-    ("contact", "first_day", "last_day", "expected"),
-    [
-        ("ann", 7, 8, [MOVED]),
-        ("ann", 7, 14, [MOVED]),
-        ("bob", 2, 3, [MOVED]),
-        ("bob", 14, 15, [MOVED]),
-        ("ann", 21, 22, []),
-    ],
-    ids=["later", "taken", "added", "extended", "not the next"],
-)
-def test_a_moved_next_shift_gives_one_notice_and_an_unchanged_rota_none(site, contact, first_day, last_day, expected):
-    site.save("rota", "ops", **OPS)
-    assert site.queued() == []
-    override = {"contact": contact, "start": at(first_day * DAY), "stop": at(last_day * DAY)}
+def test_an_edit_notifies_who_goes_on_and_off_call_once_also_without_reminders(site):
+    site.watch_changes()
     for _ in range(2):
-        site.save("rota", "ops", **OPS, overrides=[override])
+        site.save("rota", "ops", members=["bob"], start=at(0))
         site.wait(HOUR)
-    assert site.queued() == expected
+    assert site.queued() == [
+        "ann@example.org: Ann is no longer on call for ops",
+        "bob@example.org: Bob is now on call for ops",
+    ]
 
 
-def test_a_shift_without_an_end_never_counts_as_moved(site):
-    site.save("rota", "ops", members=["bob"], start=at(0))
-    for day in (1, 2, 60, 200):
-        site.go_to(day * DAY)
-    assert site.queued() == [MOVED]
+def test_disabling_a_login_notifies_the_stand_in_and_the_manager_of_the_team(site):
+    site.save("contact", "max", to=["max@example.org"])
+    site.save("team", "network", rota=["ops"], manager="max")
+    site.watch_changes()
+    users.save(site.db, users.User(name="ann", enabled=False))
+    site.wait(1)
+    assert sorted(site.queued()) == [
+        "bob@example.org: Bob is now on call for ops",
+        "max@example.org: Ann can no longer be on call for ops",
+        "room: Bob is now on call for ops",
+    ]
 
 
 def test_crashes_between_queueing_and_recording_repeat_nothing(site):
-    site.beats.clear()
+    site.watch_changes()
+    beats, site.beats = site.beats, {}
     site.save("rota", "ops", **OPS, overrides=[{"contact": "bob", "start": at(0), "stop": at(DAY)}])
     for _ in range(2):
-        site.restart()
-        write.apply(site.db, site.beats["shifts"](site.now, StoreContext(site.db, site.now)).write)
+        for beat in beats.values():
+            write.apply(site.db, beat(site.now, StoreContext(site.db, site.now)).write)
         site.now += 90
+    site.beats = beats
     site.wait(0)
-    assert sorted(site.queued()) == [MOVED, "room: Bob is now on call for ops"]
+    assert sorted(site.queued()) == [
+        "ann@example.org: Ann is now second on call for ops",
+        "bob@example.org: Bob is now on call for ops",
+        "room: Bob is now on call for ops",
+    ]
 
 
 def test_an_outage_gives_one_reminder_and_only_the_latest_handover(site):
@@ -142,6 +152,7 @@ def test_a_site_without_notices_keeps_no_records_and_reads_none(site, monkeypatc
 def test_two_senders_mail_a_reminder_once_outside_the_queue_of_pages(site):
     inbox = Inbox()
     smtp = Controller(inbox, hostname=HOST, port=free_port())
+    site.watch_changes()
     site.save("mail-server", "default", host=HOST, port=smtp.port, security="none", sender="canopsis@example.org")
     site.now += 5 * DAY
     ctx = StoreContext(site.db, site.now)
@@ -168,8 +179,13 @@ def test_two_senders_mail_a_reminder_once_outside_the_queue_of_pages(site):
 
 
 def test_an_absence_is_announced_and_the_stand_in_is_notified(site):
+    site.watch_changes()
     absence = {"id": "leave", "contact": "ann", "start": at(DAY), "stop": at(2 * DAY)}
     rules.put(site.db, rules.RuleUpdate("absence", absence))
     site.wait(1)
     site.go_to(DAY)
-    assert site.queued() == [MOVED, "room: Bob is now on call for ops"]
+    assert [notice for notice in site.queued() if "Reminder" not in notice] == [
+        "ann@example.org: The shifts of Ann for ops have changed",
+        "bob@example.org: The shifts of Bob for ops have changed",
+        "room: Bob is now on call for ops",
+    ]

@@ -248,7 +248,7 @@ def test_pagerduty_layers_with_different_hours_are_imported_as_separate_rotas(ru
     assert result.steps("main")[0] == ("5s", ["rota:ops", "rota:ops-2"])
     expected = {"03-04T12:00": ["bob"], "03-05T12:00": ["bob"], "10-01T08:59": ["ann"], "10-04T08:59": ["cy"]}
     assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
-    assert "Choose its rota from ops, ops-2" in result.notes
+    assert "Whoever is on call in any of ops, ops-2 is on call for it" in result.notes
 
 
 def test_a_weekend_layer_above_a_weekly_one_repeats(run):

@@ -135,7 +135,7 @@ class AlertProblems:
         paged: dict[str, set[str]] = {tracked.id: set() for tracked in alerts}
         for other in (other for notice in situation.notices for other in notice.alerts if other.id in paged):
             paged[other.id].update(other.paged)
-        names = situation.directory.audience(self._rule.rule.to, owners, situation.now).destinations
+        names = situation.directory.audience(self._rule.rule.to, owners, situation.now).responsible
         return bool(names) and all(received.issuperset(names) for received in paged.values())
 
     def _was_sent_only_to_fallback(self, tracked: TrackedAlert, owners: tuple[str, ...]) -> bool:

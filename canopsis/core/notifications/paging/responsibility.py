@@ -282,7 +282,7 @@ class Responsibilities:
             # Flapping shortens the rule's delay, which moves ``due_at`` into the past although no page has waited.
             return self._now
         step_at = due_at
-        for name in on_call.destinations:
+        for name in on_call.responsible:
             pages = (recipient.page for recipient in self._situation.recipients_named(name))
             step_at = max(step_at, min((page.at for page in pages if page and not page.is_past), default=self._now))
         return step_at

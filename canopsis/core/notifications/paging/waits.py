@@ -233,7 +233,7 @@ class Waits:
         for owners, known_to in {
             (follower.owners, follower.known_to) for follower in self._followers if not follower.muting
         }:
-            names = self._situation.directory.audience(self._rule.rule.to, owners, self._now).destinations
+            names = self._situation.directory.audience(self._rule.rule.to, owners, self._now).responsible
             if names and notified.union(known_to).issuperset(names):
                 return True
         return False

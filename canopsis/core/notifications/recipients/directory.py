@@ -10,6 +10,8 @@ from functools import cached_property, lru_cache
 from math import inf
 from typing import Any, NamedTuple
 
+from msgspec import structs
+
 from canopsis.core.notifications import notification_settings
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.verdicts import Verdict
@@ -79,6 +81,7 @@ class Audience:
         personal: The names of the pagers, and of those found through a contact, a rota, a team or a mail address.
         unknown_kind: The names of the receivers that may be pagers, such as a plain webhook.
         logs: The names of the destinations that only write to the log.
+        shadows: The names of the destinations that get the message only as a shadow of somebody on call.
         names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
         people: The display names of the contacts that they belong to.
         missing: The reason for each address that resolves to nobody.
@@ -89,6 +92,7 @@ class Audience:
     personal: set[str] = field(default_factory=set)
     unknown_kind: set[str] = field(default_factory=set)
     logs: set[str] = field(default_factory=set)
+    shadows: set[str] = field(default_factory=set)
     names_people: bool = False
     people: list[str] = field(default_factory=list)
     missing: list[Verdict] = field(default_factory=list)
@@ -99,6 +103,11 @@ class Audience:
         if self.names_people:
             return Standing.PERSON
         return Standing.UNKNOWN_KIND if self.unknown_kind else Standing.CHAT_OR_TICKET
+
+    @property
+    def responsible(self) -> dict[str, Destination]:
+        """The destinations without the shadows."""
+        return {name: destination for name, destination in self.destinations.items() if name not in self.shadows}
 
     @property
     def counting(self) -> Collection[str]:
@@ -235,11 +244,11 @@ class Directory:
 
         audience = self._resolve(addresses, owners, now)
         audience.logs = audience.destinations.keys() & self.logs
-        audience.unknown_kind = audience.destinations.keys() & self.unknown_kind
+        audience.unknown_kind = (audience.destinations.keys() & self.unknown_kind) - audience.shadows
         people = [text for text in addresses if text in self.pagers or _names_people(text, owners)]
         if people:
             of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)
-            audience.personal, audience.names_people = set(of_people.destinations), True
+            audience.personal, audience.names_people = of_people.destinations.keys() - of_people.shadows, True
         self._audiences[key] = now, audience
         return audience
 
@@ -254,7 +263,7 @@ class Directory:
         for addresses in (self._rota_addresses, self.defaults.administrators):
             audience = self.audience(addresses, (), now)
             # The made-up people of the demo have only the log.
-            is_only_logged = bool(audience.logs) and len(audience.logs) == len(audience.destinations)
+            is_only_logged = bool(audience.logs) and audience.logs.issuperset(audience.responsible)
             if addresses and not is_only_logged:
                 tiers.append(addresses)
         return tiers
@@ -276,10 +285,24 @@ class Directory:
         return text if text in self.receivers or _parse_address(text).kind == "mail" else None
 
     def _resolve(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
+        audience, shadows = self._follow(addresses, owners, now)
+        # A shadow alone must not make it look as if the addresses reached somebody.
+        if shadows and audience.destinations:
+            of_shadows, _ = self._follow([f"contact:{contact_id}" for contact_id in shadows], owners, now)
+            audience.valid_until = min(audience.valid_until, of_shadows.valid_until)
+            for name, destination in of_shadows.destinations.items():
+                if name not in audience.destinations:
+                    audience.destinations[name] = destination._replace(via_rota=True)
+                    audience.shadows.add(name)
+        return audience
+
+    def _follow(self, addresses: Iterable[str], owners: Collection[str], now: float) -> tuple[Audience, list[str]]:
+        """Follow addresses to their destinations. Also return the contacts who shadow those on call."""
         audience = Audience()
         queue: deque[tuple[str, Contact | None, bool]] = deque((text, None, False) for text in addresses)
         # Follow each address at most twice, with and without a rota on the way. This also breaks cycles.
         seen: set[tuple[str, bool]] = set()
+        shadows: list[str] = []
         while queue:
             text, person, via_rota = queue.popleft()
             name = self.destination_name(text, person)
@@ -307,15 +330,39 @@ class Directory:
                 audience.valid_until = min(audience.valid_until, shift.stop)
                 if len(shift.contacts) >= address.place:
                     queue.append((f"contact:{shift.contacts[address.place - 1]}", None, True))
+                    shadows += shift.shadows if address.place == 1 else ()
                 else:
-                    audience.missing.append(Verdict("gap", text))
+                    audience.missing.append(self._explain_gap(text, now))
             elif address.kind == "team" and (of_team := self._team_addresses(address)):
-                queue.extend((team_address, None, via_rota) for team_address in of_team)
+                on_duty = self._without_idle_rotas(of_team, audience, now)
+                queue.extend((team_address, None, via_rota) for team_address in on_duty)
             elif address.kind == "alarm" and (of_owners := self._owner_addresses(text, owners)):
                 queue.extend((owner, None, via_rota) for owner in of_owners)
             else:
                 audience.missing.append(Verdict("unknown", text))
-        return audience
+        return audience, shadows
+
+    def _explain_gap(self, text: str, now: float) -> Verdict:
+        """Return why a rota's address names nobody: a gap, or a disabled person whom no other member can replace."""
+        address = _parse_address(text)
+        rota = self.rotas[address.name]
+        if isinstance(rota, absences.RotaWithAbsences) and rota.inactive:
+            planned = shifts.on_call(structs.replace(rota, inactive=frozenset()), now)
+            if len(planned) >= address.place and planned[address.place - 1] in self.inactive:
+                return Verdict("inactive", f"contact:{planned[address.place - 1]}")
+        return Verdict("gap", text)
+
+    def _without_idle_rotas(self, team_addresses: list[str], audience: Audience, now: float) -> list[str]:
+        """Leave out the rotas of a team that have nobody, if another has: a night rota is no gap by day."""
+        staffed = []
+        for text in team_addresses:
+            address = _parse_address(text)
+            if address.kind == "rota" and address.name in self.rotas:
+                shift = self._shift(address.name, now)
+                audience.valid_until = min(audience.valid_until, shift.stop)
+                if len(shift.contacts) >= address.place:
+                    staffed.append(text)
+        return staffed or team_addresses
 
     def _team_addresses(self, address: Address) -> list[str]:
         team = self.teams.get(address.name)

@@ -23,9 +23,9 @@ RECEIVERS = {"sms": Receiver(id="sms", notifier="sms")}
 PUSH_AND_SMS = [Channel(to="push:ann"), Channel(to="sms")]
 
 
-def check(*, members=("ann",), now=NOW, inactive=(), broken=(), has_mail_server=True, to=MAIL, **ann):
+def check(*, members=("ann",), now=NOW, broken=(), has_mail_server=True, to=MAIL, **ann):
     contacts = {"ann": Contact(id="ann", name="Ann", to=[to], **ann)}
-    directory = Directory(receivers=RECEIVERS, contacts=contacts, rotas={}, inactive=inactive, phone_receivers={"sms"})
+    directory = Directory(receivers=RECEIVERS, contacts=contacts, rotas={}, phone_receivers={"sms"})
     readiness = ReadinessCheck(directory=directory, receivers=RECEIVERS, broken=broken, has_mail_server=has_mail_server)
     return list(readiness.check_rota(Rota(id="ops", members=list(members), start=START), now))
 
@@ -33,7 +33,6 @@ def check(*, members=("ann",), now=NOW, inactive=(), broken=(), has_mail_server=
 @pytest.mark.parametrize(
     ("site", "reasons"),
     [
-        ({"inactive": ["ann"]}, ["inactive"]),
         ({"broken": [MAIL]}, ["no-channel"]),
         ({"has_mail_server": False}, ["no-channel"]),
         ({"to": "sms"}, ["no-channel"]),

@@ -2,10 +2,10 @@
 
 import pytest
 
-from canopsis.core.notifications.shift_notices import announce_handover, list_primary_shifts, notify_contact
+from canopsis.core.notifications.shift_notices import announce_handover, list_primary_shifts, remind_contact
 from canopsis.core.on_call.contact import Contact
 from canopsis.errors import InputError
-from tests.unit.core.on_call.test_shifts import DAY, HOUR, at, rota, stand_in
+from tests.unit.core.on_call.test_shifts import DAY, HOUR, at, rota
 
 HANDOVER = at("2026-03-30T07:00Z")
 HORIZON = HANDOVER + 30 * DAY
@@ -28,7 +28,7 @@ def notices_to_bob(rotas_by_hour):
     for hour, ops in rotas_by_hour.items():
         now = HANDOVER + hour * HOUR
         coming = [shift for shift in list_primary_shifts(ops, now, HORIZON) if shift.contact == BOB.id]
-        known, sent[hour] = notify_contact(BOB, known, coming=coming, rotas={"ops": ops}, now=now, horizon=HORIZON)
+        known, sent[hour] = remind_contact(BOB, known, coming=coming, rotas={"ops": ops}, now=now)
     return [(hour, notice) for hour, notices in sent.items() for notice in notices]
 
 
@@ -70,13 +70,3 @@ def test_each_reminder_is_sent_once_in_the_time_zone_of_the_contact():
 @pytest.mark.parametrize(("back_at", "reminders"), [(-0.5, 1), (0.5, 0)])
 def test_after_an_outage_one_reminder_is_sent_unless_the_shift_has_begun(back_at, reminders):
     assert len(notices_to_bob({-73: rota(), back_at: rota()})) == reminders
-
-
-def test_a_changed_shift_is_reported_once_and_replaces_the_reminder_that_is_due():
-    extended = rota(overrides=[stand_in("b", "2026-04-06T09:00", "2026-04-07T09:00")])
-    [(hour, notice)] = notices_to_bob({-73: rota(), -72: extended, -71: extended})
-    assert (hour, notice.subject) == (-72, "The next on-call shift of Bob has changed")
-    assert notice.text.splitlines() == [
-        "New: ops, from Mon 30 Mar 08:00 BST until Tue 7 Apr 08:00 BST",
-        "Before: ops, from Mon 30 Mar 08:00 BST until Mon 6 Apr 08:00 BST",
-    ]

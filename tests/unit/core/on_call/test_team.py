@@ -1,5 +1,6 @@
 """Who the addresses of a team reach."""
 
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -51,6 +52,18 @@ def test_resolved_team_recipients_expire_at_the_next_rota_handover():
     audience = DIRECTORY.audience(["alarm:team"], ["team:net"], START.timestamp() + 60)
     assert audience.destinations["ann@example.org"].via_rota
     assert audience.valid_until == START.timestamp() + 7 * 86_400
+
+
+@pytest.mark.parametrize(("hour", "reached", "until"), [(9, "ann", 20), (21, "bob", 32)])
+def test_a_team_with_two_rotas_reaches_the_one_that_has_somebody_and_has_no_gap(hour, reached, until):
+    rotas = {
+        "day": Rota(id="day", members=["ann"], start=START, hours=["08:00-20:00"]),
+        "night": Rota(id="night", members=["bob"], start=START, hours=["20:00-08:00"]),
+    }
+    directory = replace(DIRECTORY, rotas=rotas, teams={"net": Team(id="net", members=["boss"], rota=list(rotas))})
+    audience = directory.audience(["alarm:team"], ["team:net"], START.timestamp() + hour * 3600)
+    assert (audience.people, audience.missing) == ([reached], [])
+    assert audience.valid_until == START.timestamp() + until * 3600
 
 
 @pytest.mark.parametrize("text", ["team:", "team:net/0", "team:net/boss", "alarm:owner/2", "alarm:team/"])

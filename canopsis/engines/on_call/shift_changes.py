@@ -1,0 +1,80 @@
+"""Queues a notice for everybody who goes on or off call because a rota, an absence or a login has changed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import msgspec
+
+from canopsis.core.notifications.recipients import mail_server
+from canopsis.core.notifications.recipients.directory import Directory
+from canopsis.core.notifications.shift_changes import KnownRota, RotaChange, as_deleted, encode_rota
+from canopsis.core.notifications.shift_notices import ShiftNotice, find_quiet_destinations
+from canopsis.runtime.contract import Context, Effects
+from canopsis.runtime.failed_items import FailedItems
+from canopsis.store import inactive_contacts, notifications, rules
+from canopsis.store.mongo.operations import Document, Operation
+from canopsis.store.notifications import known_rotas, shift_notices
+
+_Declared = Mapping[str, Mapping[str, Any]]
+
+
+class ShiftChanges:
+    """Compares the rotas with their records after each change of the configuration."""
+
+    def __init__(self, failed: FailedItems) -> None:
+        self._failed = failed
+        self._up_to_date_with: _Declared | None = None
+
+    def step(self, declared: _Declared, now: float, ctx: Context) -> Effects | None:
+        """Return the writes that queue the notices and then update the records, or None. Raises StoreError."""
+        # Disabling or deleting a user also reloads the configuration.
+        if declared is self._up_to_date_with:
+            return None
+        directory = Directory.of(declared, inactive=ctx.ask(inactive_contacts.find_ids))
+        records = ctx.ask(known_rotas.read_records)
+
+        updates: list[Operation] = []
+        entries: list[Operation] = []
+        for rota_id in sorted(directory.rotas.keys() | records.keys()):
+            record, rota = records.get(rota_id), directory.rotas.get(rota_id)
+            if rota is None:
+                updates.append(known_rotas.build_delete(rota_id))
+            elif record is None or record.get("rota") != encode_rota(rota):
+                updates.append(known_rotas.build_upsert(rota_id, KnownRota(now, encode_rota(rota))))
+            else:
+                continue
+            notices = self._failed.attempt(f"changes of rota {rota_id}", _list_notices, directory, rota_id, record, now)
+            for contact_id, notice in notices or ():
+                addresses = [f"contact:{contact_id}"]
+                for name, notifier in find_quiet_destinations(addresses, directory, declared["receiver"], now).items():
+                    # Nobody asked for this notice, so it must not fail on a site that is still being set up.
+                    if "@" not in name or ctx.ask(rules.get, mail_server.KIND.name, mail_server.DEFAULT):
+                        entries.append(
+                            shift_notices.build_outbox_entry(
+                                f"rota {rota_id}", notice, destination=name, notifier=notifier, now=now
+                            )
+                        )
+
+        if not updates:
+            # Only a run that finds nothing to do is the last, because the writes of another run may fail.
+            self._up_to_date_with = declared
+            return None
+        write = {notifications.COLLECTION: entries} if entries else {}
+        return Effects(write=write, afterwards={known_rotas.COLLECTION: updates})
+
+
+def _list_notices(
+    directory: Directory, rota_id: str, record: Document | None, now: float
+) -> list[tuple[str, ShiftNotice]]:
+    known = msgspec.convert(record, KnownRota) if record else None
+    is_deleted = rota_id not in directory.rotas
+    change = RotaChange(
+        known=known,
+        rota=as_deleted(known) if known and is_deleted else directory.rotas[rota_id],
+        contacts=directory.contacts,
+        managers=[team.manager for team in directory.teams.values() if rota_id in team.rota_ids],
+        now=now,
+    )
+    return list(change.list_notices())
