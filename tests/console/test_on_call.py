@@ -135,7 +135,8 @@ def test_deleting_a_rota_member_warns_that_they_will_not_be_notified(admin, site
     page.get_by_role("dialog").locator("button.main").click()
     expect(warning).to_contain_text("Ann <b>Lee</b> is not notified: the user duty_ann is deleted.")
     warning.get_by_role("link", name="rota duty-ops").click()
-    expect(page.get_by_role("table", name="On call now")).to_contain_text("Ann <b>Lee</b> (not notified)")
+    expect(page.get_by_role("table", name="On call now")).to_contain_text("Nobody")
+    expect(page.get_by_role("region", name="Layers")).to_contain_text("Ann <b>Lee</b> (disabled, so skipped)")
     expect(warning).to_be_visible()
 
 

@@ -145,12 +145,6 @@ export function addressInWords(address) {
 /** @param {string[]} addresses */
 export const recipientsInWords = (addresses) => addresses.map(addressInWords).join(", ");
 
-/**
- * Returns the name of somebody on call, with a mark if they are not notified.
- * @param {{name: string, inactive?: boolean} | null} person
- */
-export const nameOnCall = (person) => person && (person.inactive ? t("{name} (not notified)", { name: person.name }) : person.name);
-
 /** @type {Record<string, {screen: string, text: (id: string) => string}>} */
 export const DEPENDENT_KINDS = {
   rota: { screen: "on-call", text: (id) => t("rota {id}", { id: rotaName(id) }) },

@@ -96,6 +96,7 @@ function Items({ schema, items, change, wrong }) {
   return html`${items.map((item, place) => html`<section class="item" key=${place}>
       <header>${named ? html`<b>${t(named.title, { number: place + 1 })}</b>` : html`<select aria-label=${t("Type")} value=${item.type} onInput=${(/** @type {any} */ event) => set(place, made(event.currentTarget.value))}>
         ${types.map((each) => html`<option value=${each}>${worded("type", each)}</option>`)}</select>`}
+        ${named?.isOrdered && place > 0 && html`<button type="button" class="quiet" aria-label=${t("Move up")} onClick=${() => change([...items.slice(0, place - 1), item, items[place - 1], ...items.slice(place + 1)])}>↑</button>`}
         <button type="button" class="quiet" aria-label=${t("Remove")} onClick=${() => set(place)}>✕</button></header>
       <${Fields} key=${item.type} schema=${variantOf(schema, item.type)} drafts=${item.fields} wrong=${wrong && at === String(place) ? { ...wrong, field } : null}
         change=${(/** @type {Item["fields"]} */ fields) => set(place, { ...item, fields })} />

@@ -27,7 +27,7 @@ const UNTIL = /;UNTIL=(\d{4})(\d\d)(\d\d)$/;
 export const scheduleOf = ({ start, stop, rrule, exceptions, timezone }) => ({
   start: { ...start, "x-zoned": true },
   stop: { ...stop, "x-zoned": true },
-  timezone: { ...timezone, description: "", enum: zones(), format: "x-zone", "x-with": ["start", "stop"] },
+  timezone: { ...timezone, description: "", enum: zones(), format: "x-zone", "x-with": ["start", "stop", "hours"] },
   rrule: { ...rrule, description: REPEAT.title, format: "x-rrule" },
   exceptions: { ...exceptions, description: "", format: "x-days", "x-with": "rrule" },
 });
@@ -36,7 +36,7 @@ export const scheduleOf = ({ start, stop, rrule, exceptions, timezone }) => ({
  * Returns the zone in which a form shows the times of a rule. One that names none repeats in UTC.
  * @param {Record<string, any>} rule @returns {string}
  */
-export const zoneOf = (rule) => rule.timezone ?? (rule.rrule || rule.cron ? "UTC" : ownZone());
+export const zoneOf = (rule) => rule.timezone ?? (rule.rrule || rule.cron || rule.hours?.length ? "UTC" : ownZone());
 
 /**
  * Returns what the controls show of a recurrence rule: one of `REPEATS`, its weekdays and its last day.

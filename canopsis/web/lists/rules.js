@@ -4,8 +4,10 @@ import { component, operation, resolved } from "../base/document.js";
 import { html } from "../base/html.js";
 import { screenAt } from "../base/route.js";
 import { zones } from "../base/zones.js";
+import { HolidaysInput } from "../forms/holidays.js";
+import { HoursInput } from "../forms/hours.js";
 import { scheduleOf } from "../forms/schedule.js";
-import { Sentence } from "../rules/escalation.js";
+import { reportsProblems, Sentence } from "../rules/escalation.js";
 import { valuesInUse } from "../rules/inventory.js";
 import { STATES, STATUSES } from "../ui/format.js";
 import { MORE_OPTIONS, SCHEMAS } from "./schemas.js";
@@ -34,8 +36,8 @@ const SUBJECTS = {
 const USUAL = ["component", "resource", "state", "output", "event_type", "tags", ...Object.keys(FACTS), "connector", "connector_name"];
 /** What a rule is about is asked first, then what it does, then when it applies. */
 const FIRST = ["id", "description", "watch", "by"];
-const LAST = ["priority", "enabled", "start", "stop", "timezone", "rrule", "exceptions"];
-const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"] };
+const LAST = ["priority", "enabled", "hours", "holidays", "start", "stop", "timezone", "rrule", "exceptions"];
+const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop", "hours"] };
 const DIRECT = { title: "Or send each change at once, without a receiver", shownWith: ["notifier"] };
 const COMMON_TRIGGERS = ["opened", "stateinc", "statedec", "resolve", "ack", "assign", "comment"];
 const RECIPIENTS = { label: "Choose people, rotas, teams or receivers." };
@@ -94,20 +96,23 @@ function fieldsOf(path, inUse) {
  * Returns the fields of a notification rule: who is told and when; a notifier only as long as nobody is named.
  * @param {Record<string, Schema>} known @param {Record<string, Record<string, Schema>>} instead with the notifier and its settings
  */
-function telling({ on, to, after, repeat, ack_timeout, nobody, escalate = {} }, instead) {
+function telling({ on, to, after, repeat, ack_timeout, nobody, hours, holidays, escalate = {} }, instead) {
   const step = resolved(escalate.items);
   const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, description: "", "x-addresses": true } } };
   const direct = (/** @type {string} */ name) =>
     Object.fromEntries(Object.entries(instead[name] ?? {}).map(([key, each]) => [key, { ...each, "x-without": "to", "x-folded": DIRECT }]));
+  // A rule with a notifier, or one that reports only actions, sends at once.
+  const ifPaging = { "x-if": (/** @type {Record<string, any>} */ drafts) => (drafts.to.given || !drafts.notifier?.given) && reportsProblems(drafts.on.given) };
+  const times = { hours: { hours: { ...hours, "x-control": HoursInput, "x-folded": true } }, holidays: { holidays: { ...holidays, "x-control": HolidaysInput, "x-with": "hours", "x-folded": true } } };
   const who = {
     to: { ...to, title: "Notify", description: RECIPIENTS.label, "x-addresses": true },
-    escalate: { ...escalate, title: "Escalation", items, "x-item": { title: "Step {number}", label: "Add a step" } },
-    after: { ...after, title: "Wait before the first message" },
-    repeat: { ...repeat, title: "Remind every" },
-    ack_timeout: { ...ack_timeout, title: "Acknowledgements expire after" },
+    escalate: { ...escalate, ...ifPaging, title: "Escalation", items, "x-item": { title: "Step {number}", label: "Add a step" } },
+    after: { ...after, ...ifPaging, title: "Wait before the first message" },
+    repeat: { ...repeat, ...ifPaging, title: "Remind every" },
+    ack_timeout: { ...ack_timeout, ...ifPaging, title: "Acknowledgements expire after" },
   };
   const unlessNobody = Object.fromEntries(Object.entries(who).map(([name, field]) => [name, { ...field, "x-without": "nobody" }]));
-  return { nobody: {}, on: { ...unlessNobody, nobody, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, ack_timeout: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
+  return { ...times, nobody: {}, on: { ...unlessNobody, nobody, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, ack_timeout: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
 }
 
 /**

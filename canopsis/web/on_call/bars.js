@@ -25,6 +25,9 @@ export function colourOf({ names: [name] }) {
   return `person-${colours.get(name)}`;
 }
 
+/** @param {Shift} shift */
+export const shiftName = ({ names, reason }) => names[0] ?? (reason === "gap" ? t("Nobody") : t("Outside the hours"));
+
 /** @param {{rota: string, revision: number}} props a new `revision` reads the shifts again */
 export function ShiftBars({ rota, revision }) {
   const [shifts, setShifts] = useState(/** @type {Shift[]} */ ([]));
@@ -45,7 +48,7 @@ export function ShiftBars({ rota, revision }) {
     return () => request.abort();
   }, [rota, revision]);
   const bar = (/** @type {Shift} */ shift) => {
-    const name = shift.names[0] ?? (shift.reason === "gap" ? t("Nobody") : t("Outside the hours"));
+    const name = shiftName(shift);
     return html`<span class="${colourOf(shift)} ${shift.reason}" style=${{ flexGrow: shift.stop - shift.start }} title=${`${name}: ${inWords(shift)}`}>${name}</span>`;
   };
   return html`<div class="shift-bars" role="img" aria-label=${t("Next two weeks")}>${shifts.map(bar)}</div>`;

@@ -3,7 +3,6 @@ import { finishedActions } from "../alarms/actions.js";
 import { PROBLEMS } from "../alarms/count.js";
 import { get, getOne } from "../base/api.js";
 import { format, inWords } from "../base/days.js";
-import { rotaName } from "../base/directory.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { mayRead, usePage } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
@@ -15,10 +14,10 @@ import { SlackAccount } from "../slack/account.js";
 import { Moment, State } from "../ui/format.js";
 import { Loading } from "../ui/placeholder.js";
 import { ensurePushChannel, Ladder, OWN_CONTACT } from "./ladder.js";
-import { Absences, AwayButton, Reminders } from "./own_shifts.js";
+import { Absences, AwayButton, HandOverButton, Reminders } from "./own_shifts.js";
 
 /** @typedef {Record<string, any>} Item */
-/** @typedef {{rota: string, place: number, start: number, stop: number | null, is_running: boolean}} Shift */
+/** @typedef {{rota: string, rota_name: string, place: number, start: number, stop: number | null, is_running: boolean}} Shift */
 /** @typedef {{own: import("./ladder.js").OwnContact, shifts: Shift[], devices: Item[] | null}} Paging */
 
 const PAGES = "/api/v1/me/pages";
@@ -30,6 +29,12 @@ const MAX_PROBLEMS = 3;
 
 const listIfServed = async (/** @type {string} */ path) => (mayRead(path) ? (await get(path)).data : null);
 
+/** @param {import("../base/api.js").Problem} problem */
+function explain({ status }) {
+  if (status === 409) return t("You cannot be paged yet. Ask an admin to add your mail address.");
+  return status === 403 ? t("You are not allowed to do this.") : t("The site is unavailable. Try again.");
+}
+
 export function MyPaging() {
   const [paging, setPaging] = useState(/** @type {Paging | null} */ (null));
   const [error, setError] = useState("");
@@ -39,7 +44,7 @@ export function MyPaging() {
         setPaging({ own, shifts, devices });
         setError("");
       },
-      (problem) => setError(problem.message),
+      (problem) => setError(explain(problem)),
     );
   useEffect(() => {
     const refresh = () => document.hidden || reload();
@@ -65,12 +70,12 @@ function Cards({ own, shifts, devices, reload }) {
   const coming = shifts.filter((shift) => !shift.is_running);
   return html`<div class="cards"><div>
       <${Pages} onLoaded=${() => setPagesLoaded(true)} />
-      <${Shifts} title=${t("My shift")} shifts=${running} empty=${t("You are not on call.")} />
+      <${Shifts} title=${t("My shift")} shifts=${running} contact=${own.contact.id} reload=${reload} empty=${t("You are not on call.")} />
     </div><div hidden=${!arePagesLoaded}>
       <${Ladder} own=${own} hasDevice=${Boolean(devices?.length)} reload=${reload} />
       ${devices && html`<${Devices} devices=${devices} onAdded=${() => ensurePushChannel(own)} reload=${reload} />`}
       <${SlackAccount} onChange=${reload} />
-      <${Shifts} title=${t("My next shifts")} shifts=${coming} empty=${t("No shift begins in the next 60 days.")}>
+      <${Shifts} title=${t("My next shifts")} shifts=${coming} contact=${own.contact.id} reload=${reload} empty=${t("No shift begins in the next 60 days.")}>
         <${Absences} contact=${own.contact.id} revision=${shifts} done=${reload} />
         <footer><${AwayButton} done=${reload} /><${Reminders} contact=${own.contact} done=${reload} /></footer><//>
     </div></div>`;
@@ -86,7 +91,7 @@ function Pages({ onLoaded }) {
   const [limit, setLimit] = useState(FIRST_PAGES);
   const pages = page?.data ?? [];
   return html`<section class="card" aria-label=${t("My pages")}><h2>${t("My pages")}</h2>
-    ${error && html`<p class="error" role="alert">${error}</p>`}
+    ${error && html`<p class="error" role="alert">${t("Your pages could not be loaded. Trying again…")}</p>`}
     ${!page && !error && html`<${Loading} />`}
     ${page && !error && !pages.length && html`<p class="empty">${t("No open alarm has paged you.")}</p>`}
     <ul>${pages.slice(0, limit).map(pageRow)}</ul>
@@ -113,11 +118,12 @@ function pageRow(page) {
     ${isHandled ? html`<span class="tag">${t("Handled")}</span>` : html`<${AcknowledgeButton} problem=${page} />`}</li>`;
 }
 
-/** @param {{title: string, shifts: Shift[], empty: string, children?: any}} props */
-function Shifts({ title, shifts, empty, children }) {
+/** @param {{title: string, shifts: Shift[], empty: string, contact: string, reload: () => void, children?: any}} props */
+function Shifts({ title, shifts, empty, contact, reload, children }) {
   const row = (/** @type {Shift} */ shift) =>
-    html`<li><div><a href=${link({ screen: "on-call", item: shift.rota })} onClick=${follow}>${rotaName(shift.rota)}</a><p>${periodInWords(shift)}</p></div>
-      <small>${shift.place === 1 ? t("First on call") : t("Second on call")}</small></li>`;
+    html`<li><div><a href=${link({ screen: "on-call", item: shift.rota })} onClick=${follow}>${shift.rota_name}</a><p>${periodInWords(shift)}</p></div>
+      <small>${[t("Shadow"), t("First on call"), t("Second on call")][shift.place]}</small>
+      <${HandOverButton} shift=${shift} contact=${contact} done=${reload} /></li>`;
   return html`<section class="card" aria-label=${title}><h2>${title}</h2>
     ${shifts.length ? html`<ul>${shifts.map(row)}</ul>` : html`<p class="empty">${empty}</p>`}${children}</section>`;
 }

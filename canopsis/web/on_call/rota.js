@@ -1,7 +1,7 @@
 /** One rota: its coming weeks with their gaps, and its overrides. */
 import { get } from "../base/api.js";
 import { dayNamed, dayOf, daysOf, format, inWords, moved, timesOn } from "../base/days.js";
-import { contactName, rotaName, useDirectory } from "../base/directory.js";
+import { contactName, personName, rotaName, useDirectory } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
@@ -11,10 +11,12 @@ import { complain } from "../ui/toast.js";
 import { colourOf } from "./bars.js";
 import { Exchange } from "./exchange.js";
 import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, mayForAnyRota, removeOverride } from "./forms.js";
+import { Layers } from "./layers.js";
+import { unavailableInWords } from "./own_shifts.js";
 
 /** @typedef {import("../base/days.js").Day} Day */
-/** @typedef {{start: number, stop: number, names: string[], reason: string}} Shift */
-/** @typedef {{id: string, contact: string, start: string, stop: string, place?: number, by?: string, imported?: boolean, absence?: string}} Override */
+/** @typedef {{start: number, stop: number, names: string[], shadow_names: string[], reason: string}} Shift */
+/** @typedef {{id: string, contact: string, start: string, stop: string, place?: number, by?: string, imported?: boolean, absence?: string, unavailable?: string}} Override */
 
 const WEEKS = 4;
 const MOST_SHIFTS = 10_000;
@@ -48,6 +50,7 @@ export function Rota({ id, turn, changed }) {
       <${Exchange} rota=${id} changed=${changed} />
       ${standIn && html`<button class="main" onClick=${() => standIn(null)}>${t("Add an override")}</button>`}
     </div>
+    <${Layers} rota=${id} weeks=${weeks} shifts=${found.shifts} revision=${turn} />
     <table class="weeks" aria-label=${t("Shifts")}>
       <thead><tr>${weeks[0]?.map((each) => html`<th>${format({ weekday: "short" }).format(each.date)}</th>`)}</tr></thead>
       <tbody>${weeks.map((days) => html`<tr>${days.map((each) => html`<${OneDay} day=${each} shifts=${found.shifts} standIn=${standIn} />`)}</tr>`)}</tbody>
@@ -61,7 +64,7 @@ function OneDay({ day, shifts, standIn }) {
   const one = (/** @type {Shift} */ shift) => {
     const [name = t(NOBODY.find((each) => each.name === shift.reason)?.label ?? ""), second] = shift.names;
     const said = html`<time>${timesOn(shift, day)}</time> <b>${name}</b>${shift.reason === "override" && html` <small>${t("override")}</small>`}
-      ${second && html` <small>${t("second: {name}", { name: second })}</small>`}`;
+      ${second && html` <small>${t("second: {name}", { name: second })}</small>`}${shift.shadow_names.map((name) => html` <small>${t("shadow: {name}", { name })}</small>`)}`;
     const part = { ...shift, start: Math.max(shift.start, day.start), stop: shift.stop - day.stop > day.stop - day.start ? day.stop : shift.stop };
     return standIn && part.stop > Date.now() / 1000 ? html`<button class="duty ${shift.reason} ${colourOf(shift)}" onClick=${() => standIn(part)}>${said}</button>` : html`<div class="duty ${shift.reason} ${colourOf(shift)}">${said}</div>`;
   };
@@ -76,9 +79,10 @@ function Overrides({ rota, overrides, changed }) {
   const imported = overrides.filter((each) => each.imported).length;
   const remove = (/** @type {string} */ id) =>
     may(operation("DELETE", OVERRIDE)) && html`<button class="quiet" onClick=${() => removeOverride(rota, id, changed)}>${t("Remove")}</button>`;
-  const one = (/** @type {Override} */ { id, contact, start, stop, place = 1, by }) => html`<li><b>${contactName(contact)}</b>
+  const one = (/** @type {Override} */ { id, contact, start, stop, place = 1, by, unavailable }) => html`<li><b>${contactName(contact)}</b>
     <span>${inWords({ start: Date.parse(start) / 1000, stop: Date.parse(stop) / 1000 })}</span>
-    ${place > 1 && html`<small>${t("place {place}", { place })}</small>`}${by && html`<small>${t("added by {name}", { name: by })}</small>`}${remove(id)}</li>`;
+    ${unavailable && html`<small class="error">${unavailableInWords(unavailable, contactName(contact))}</small>`}
+    ${place > 1 && html`<small>${t("place {place}", { place })}</small>`}${by && html`<small>${t("added by {name}", { name: personName(by) })}</small>`}${remove(id)}</li>`;
   return overrides.length > 0 && html`<h3>${t("Overrides")}</h3><ul class="overrides">
     ${overrides.filter((each) => !each.imported).map(one)}
     ${imported > 0 && html`<li><span>${t("Imported shifts: {count}", { count: number(imported) })}</span>${remove("imported")}</li>`}</ul>`;

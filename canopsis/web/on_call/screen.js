@@ -2,7 +2,6 @@
 import { PageButton } from "../alarms/manual_pages.js";
 import { get } from "../base/api.js";
 import { format } from "../base/days.js";
-import { nameOnCall } from "../base/directory.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { change, follow, link, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
@@ -17,8 +16,8 @@ import { Absences, AwayButton } from "./own_shifts.js";
 import { Readiness } from "./readiness.js";
 import { Rota } from "./rota.js";
 
-/** @typedef {{id: string, name: string, inactive: boolean} | null} Person */
-/** @typedef {{rota: string, name: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
+/** @typedef {{id: string, name: string} | null} Person */
+/** @typedef {{rota: string, name: string, description: string, first: Person, second: Person, next: Person, shadows: Person[], until: number | null, gap: import("./rota.js").Shift | null}} Duty */
 
 const PAGE = 100;
 /** Only this many rotas get shift bars, because each needs its own request. */
@@ -80,13 +79,13 @@ export function OnCall({ screen }) {
 }
 
 /** @param {{duty: Duty, isChosen: boolean, revision: number | null}} props a row without a `revision` has no bars */
-function Row({ duty: { rota, name, description, first, second, next, until, gap }, isChosen, revision }) {
+function Row({ duty: { rota, name, description, first, second, next, shadows, until, gap }, isChosen, revision }) {
   const when = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
   return html`<tr class=${isChosen ? "chosen" : ""}>
     <td><a href=${link({ ...route.value, item: rota })} aria-current=${isChosen} onClick=${follow}>${name || rota}</a> <small>${description}</small></td>
-    <td><b class=${first && !first.inactive ? "" : "error"}>${nameOnCall(first) ?? t("Nobody")}</b></td>
-    <td data-label=${t("Second on call")}>${nameOnCall(second)}</td>
-    <td data-label=${t("Next handover")}>${until && `${when.format(until * 1000)} → ${nameOnCall(next) ?? t("Nobody")}`}</td>
+    <td><b class=${first ? "" : "error"}>${first?.name ?? t("Nobody")}</b>${shadows.map((shadow) => html` <small>${t("shadow: {name}", { name: shadow?.name })}</small>`)}</td>
+    <td data-label=${t("Second on call")}>${second?.name}</td>
+    <td data-label=${t("Next handover")}>${until && `${when.format(until * 1000)} → ${next?.name ?? t("Nobody")}`}</td>
     <td data-label=${t("Next gap")} class=${gap?.reason === "gap" ? "error" : ""}>${!gap ? t("None in 90 days") : first ? when.format(gap.start * 1000) : t("Now")}</td>
     <td>${revision !== null && html`<${ShiftBars} rota=${rota} revision=${revision} />`}</td>
   </tr>`;

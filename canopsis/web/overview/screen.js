@@ -2,7 +2,7 @@
 import { finishedActions } from "../alarms/actions.js";
 import { PROBLEMS, screenCount } from "../alarms/count.js";
 import { format } from "../base/days.js";
-import { displayName, nameOnCall } from "../base/directory.js";
+import { displayName } from "../base/directory.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
 import { useReloadAfterUpgrade } from "../base/reload.js";
@@ -112,7 +112,7 @@ const shortageBanner = ({ member, free_mb: free, needed_mb: needed }) =>
 
 /** @param {Item} duty */
 const dutyRow = ({ rota, name, description, first, second, until }) =>
-  html`<li><div><b class=${first && !first.inactive ? "" : "error"}>${nameOnCall(first) ?? t("Nobody")}</b><p>${second && t("second: {name}", { name: nameOnCall(second) })}</p></div>
+  html`<li><div><b class=${first ? "" : "error"}>${first?.name ?? t("Nobody")}</b><p>${second && t("second: {name}", { name: second.name })}</p></div>
     <small><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${name || description || rota}</a>
       ${until && html`<span>${t("until {time}", { time: dayAndTime(until) })}</span>`}</small></li>`;
 

@@ -1,5 +1,6 @@
 /** A notification rule as a sentence, and its escalation as a ladder. */
 import { recipientsInWords, useDirectory } from "../base/directory.js";
+import { hoursInWords } from "../base/hours.js";
 import { html } from "../base/html.js";
 import { locale, t } from "../base/text.js";
 import { worded } from "../forms/control.js";
@@ -9,6 +10,7 @@ import { alarmsInWords } from "./conditions.js";
 /** @typedef {Record<string, any>} Rule */
 
 const DEFAULT_DELAY = "5s";
+const PROBLEM_TRIGGERS = ["opened", "stateinc", "statedec", "statusinc", "statusdec", "flapping", "noevents"];
 /** @type {Record<string, string>} */
 const UNITS = { s: "second", m: "minute", h: "hour", d: "day", w: "week" };
 
@@ -22,11 +24,25 @@ function durationInWords(duration) {
   return unit === "m" ? `${amount} min` : Number(amount).toLocaleString(locale(), { style: "unit", unit: UNITS[unit || "s"] });
 }
 
+/**
+ * Returns whether a rule with these triggers reports problems. One that reports only actions neither waits nor escalates.
+ * @param {string[] | undefined} on
+ */
+export const reportsProblems = (on) => !on?.length || PROBLEM_TRIGGERS.some((trigger) => on.includes(trigger));
+
+/** @param {Rule} rule */
+function conditionsInWords({ pattern = {}, hours, holidays, timezone = "UTC" }) {
+  if (!hours?.length) return alarmsInWords(pattern);
+  const limit = t("only {hours} ({zone})", { hours: hoursInWords(hours), zone: timezone });
+  return [alarmsInWords(pattern), limit, holidays?.length && t("holidays as Sundays")].filter(Boolean).join(", ");
+}
+
 /** @param {Rule} rule @returns {{delay: string, who: string}[]} */
 function stepsOf(rule) {
   if (rule.nobody) return [{ delay: "", who: t("nobody, on purpose") }];
   const notifier = rule.notifier && worded("notifier", rule.notifier);
   if (!rule.to?.length) return rule.notifier ? [{ delay: "", who: t("each change by {notifier}", { notifier }) }] : [];
+  if (!reportsProblems(rule.on)) return [{ delay: "", who: recipientsInWords(rule.to) }];
   const first = { after: rule.after === DEFAULT_DELAY ? "" : rule.after, to: rule.to };
   return [first, ...(rule.escalate ?? [])].map(({ after, to = [] }) => ({
     delay: after ? t("after {duration}", { duration: durationInWords(after) }) : "",
@@ -39,7 +55,7 @@ function stepsOf(rule) {
  * @param {Rule} rule
  */
 export const sentenceOf = (rule) =>
-  [alarmsInWords(rule.pattern ?? {}), ...stepsOf(rule).map(({ delay, who }) => `${delay} ${who}`.trim())].join(" → ");
+  [conditionsInWords(rule), ...stepsOf(rule).map(({ delay, who }) => `${delay} ${who}`.trim())].join(" → ");
 
 /** @param {{rule: Rule}} props */
 export function Sentence({ rule }) {
@@ -60,9 +76,9 @@ export function Ladder({ rule }) {
   const rung = (/** @type {{delay: string, who: string}} */ { delay, who }, /** @type {number} */ index) =>
     html`<li><small>${index ? t("If nobody acknowledges, {delay}", { delay }) : capitalised(delay || t("at once"))}</small><b>${capitalised(who)}</b></li>`;
   return html`<section class="escalation" aria-label=${t("Escalation")}>
-    <p class="sentence">${alarmsInWords(rule.pattern)}</p>
+    <p class="sentence">${conditionsInWords(rule)}</p>
     <ol class="ladder">${stepsOf(rule).map(rung)}</ol>
-    ${rule.to?.length > 0 && html`<p>${remindersInWords(rule)}</p>`}
+    ${rule.to?.length > 0 && reportsProblems(rule.on) && html`<p>${remindersInWords(rule)}</p>`}
     ${rule.ack_timeout && html`<p>${t("An acknowledgement expires after {duration}.", { duration: durationInWords(rule.ack_timeout) })}</p>`}
   </section>`;
 }
