@@ -94,7 +94,9 @@ def handle_command(payload: Mapping[str, Any], texts: Texts) -> str:
 
     duties = msgspec.json.decode(response.data)["data"]
     lines = [
-        _describe_duty(duty, texts) for duty in duties if wanted in f"{duty['rota']} {duty['description']}".casefold()
+        _describe_duty(duty, texts)
+        for duty in duties
+        if wanted in f"{duty['rota']} {duty['name']} {duty['description']}".casefold()
     ]
     if not lines:
         return texts["no_matching_rota"].format(words=wanted, command=COMMAND) if duties else texts["no_rotas"]
@@ -160,12 +162,12 @@ def _escalate_or_resolve(call: Call, action: str, target: ButtonTarget, *, texts
 
 
 def _describe_duty(duty: Mapping[str, Any], texts: Texts) -> str:
-    first = _describe_person(duty["first"], texts)
+    rota, first = duty["name"] or duty["rota"], _describe_person(duty["first"], texts)
     if duty["until"]:
         until, successor = format_time(duty["until"], None), _describe_person(duty["next"], texts)
-        line = texts["on_call_until"].format(rota=duty["rota"], person=first, time=until, next=successor)
+        line = texts["on_call_until"].format(rota=rota, person=first, time=until, next=successor)
     else:
-        line = texts["on_call"].format(rota=duty["rota"], person=first)
+        line = texts["on_call"].format(rota=rota, person=first)
     if duty["second"]:
         line += " " + texts["second_on_call"].format(person=_describe_person(duty["second"], texts))
     return line

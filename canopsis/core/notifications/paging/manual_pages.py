@@ -148,7 +148,7 @@ def _is_for_others(request: PageRequest, situation: Situation) -> bool:
     """Whether an operator has paged somebody else, so that their own acknowledgement is no response."""
     directory = situation.directory
     audience = directory.audience(request.to, owners_of(situation.alert), situation.now)
-    people = (directory.contacts.get(destination.contact) for destination in audience.destinations.values())
+    people = (directory.contacts.get(destination.contact) for destination in audience.responsible.values())
     return request.kind == "page" and all((person.user or person.id) != request.author for person in people if person)
 
 
