@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from math import inf
 
@@ -119,8 +119,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
     others = [other for other in related if other is not problem]
     other_recipients = merge_rosters(facts.staff.roster(other.addresses, other.check.team) for other in others)
     other_people = merge_rosters(
-        facts.staff.roster(facts.staff.people_in(other.addresses, other.check.team), other.check.team)
-        for other in others
+        facts.staff.roster(facts.staff.people_in(other.addresses), other.check.team) for other in others
     )
 
     silent = late = without_fallback = NEVER
@@ -136,9 +135,10 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         step_times, late_steps = follow_steps(facts, problem, failing, coverage)
 
         failing &= problem.hours
-        paged, people_due_at = find_paged(facts, problem, step_times, coverage)
-        # As long as a rule has named no people, it is enough that another rule has paged some.
-        by_other_rules = coverage.reached(other_people) & between(0, people_due_at)
+        paged = find_paged(facts, problem, step_times, coverage)
+        # As long as a rule has named nobody in particular, it is enough that another rule has paged people.
+        steps = [tuple(to for to in step if check.team or to != "alarm:team") for step in problem.steps]
+        by_other_rules = coverage.reached(other_people) & between(0, find_people_due(facts, steps, step_times))
         unreached = failing - paged - by_other_rules
         silent |= unreached - check.marked
         late |= late_steps | overdue_reminders(problem, failing & paged, messages)
@@ -192,23 +192,28 @@ def follow_steps(facts: Facts, problem: Problem, failing: Periods, coverage: Cov
     return step_times, late
 
 
-def find_paged(facts: Facts, problem: Problem, step_times: list[float], coverage: Coverage) -> tuple[Periods, float]:
-    """Return when somebody responsible, or the fallback, had accepted a message, and when a step first named people."""
+def find_people_due(facts: Facts, steps: Sequence[tuple[str, ...]], step_times: list[float]) -> float:
+    """Return when the first step that names people was due."""
+    timed = zip(steps, step_times, strict=True)
+    return min((due_at for addresses, due_at in timed if facts.staff.people_in(addresses)), default=inf)
+
+
+def find_paged(facts: Facts, problem: Problem, step_times: list[float], coverage: Coverage) -> Periods:
+    """Return when somebody responsible, or the fallback, had accepted a message."""
     staff, team, fallback = facts.staff, problem.check.team, facts.staff.fallback
     paged = NEVER
     # A chat room does not stand in for a person. It counts only until a step that names people is due.
-    steps = [*zip(problem.steps, step_times, strict=True)]
-    people_due_at = min((due_at for addresses, due_at in steps if staff.people_in(addresses, team)), default=inf)
+    people_due_at = find_people_due(facts, problem.steps, step_times)
     for addresses in problem.steps:
-        if people := staff.people_in(addresses, team):
+        if people := staff.people_in(addresses):
             paged |= coverage.reached(staff.roster(people, team))
         else:
             paged |= coverage.reached(staff.roster(addresses, team)) & between(0, people_due_at)
-    if people := staff.people_in(fallback, team):
+    if people := staff.people_in(fallback):
         paged |= coverage.reached(staff.roster(people))
     else:
         paged |= coverage.reached(staff.roster(fallback)) & between(0, people_due_at)
-    return paged, people_due_at
+    return paged
 
 
 def overdue_reminders(problem: Problem, paged: Periods, messages: list[tuple[Message, float]]) -> Periods:

@@ -64,7 +64,7 @@ def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) 
         request for request in asked if began_at <= (ALWAYS - facts.downtime).first_from(request.at) <= page.created
     ]
     for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
-        roster = facts.staff.roster(facts.staff.people_in(previous, team) or previous, team)
+        roster = facts.staff.roster(facts.staff.people_in(previous) or previous, team)
         had_gap = between(began_at, page.created + 1) - union(roster.values())
         sent = (message for message in facts.observations.messages if message.destination in roster)
         undelivered = Periods((message.created + 1, message.delivered) for message in sent)

@@ -77,10 +77,11 @@ class Staff:
         can_be_empty = all(":" in address for address in named)
         self.fallback = (*named, DEFAULT_FALLBACK) if can_be_empty else named
 
-    def people_in(self, addresses: tuple[str, ...], team: str) -> tuple[str, ...]:
-        """Return the pagers, contacts, rotas and mail addresses, and the alarm's team if it has one."""
-        people = (address for address in addresses if ":" in address or "@" in address or address in self._site.pagers)
-        return tuple(address for address in people if team or address != "alarm:team")
+    def people_in(self, addresses: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the pagers, contacts, rotas, teams and mail addresses."""
+        return tuple(
+            address for address in addresses if ":" in address or "@" in address or address in self._site.pagers
+        )
 
     def roster(self, addresses: tuple[str, ...], team: str = "") -> Roster:
         """Resolve addresses, for an alarm that belongs to `team`."""

@@ -153,10 +153,13 @@ class AlertClocks:
             return [""] if rule_id in match.rules else []
         if rule_id not in match.rules:
             return [match.team]
-        exists = match.team in situation.directory.teams or match.team in situation.directory.contacts
-        if not exists or not situation.filter_owners((f"team:{match.team}",), self._rule.act):
+        if not situation.filter_owners((f"team:{match.team}",), self._rule.act):
             return [""]
-        return ["", match.team] if situation.alarm.team else [match.team]
+        if not situation.alarm.team:
+            # Even an undeclared team is responsible, or a chat room in the same step would stand in for it.
+            return [match.team]
+        exists = match.team in situation.directory.teams or match.team in situation.directory.contacts
+        return ["", match.team] if exists else [""]
 
     def _begin(self, match: AlertMatch, team: str, at: float) -> TrackedAlert:
         since = at - self._inherited_seconds(match, team, at)

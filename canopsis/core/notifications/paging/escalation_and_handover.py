@@ -266,7 +266,7 @@ class Escalator:
         for audience in reversed(audiences):
             if self._can_stand_in(audience):
                 self._counting.update(audience.counting)
-            self.names_people = self.names_people or audience.names_people
+            self.names_people = self.names_people or (audience.names_people and not audience.lacks_team)
             self._standing = max(self._standing, audience.standing)
         return audiences
 

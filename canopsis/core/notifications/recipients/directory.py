@@ -83,6 +83,7 @@ class Audience:
         logs: The names of the destinations that only write to the log.
         shadows: The names of the destinations that get the message only as a shadow of somebody on call.
         names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
+        lacks_team: Whether they name only the team of an alarm that has none, so that any person can stand in.
         people: The display names of the contacts that they belong to.
         missing: The reason for each address that resolves to nobody.
         valid_until: When the next shift of one of the rotas begins.
@@ -94,6 +95,7 @@ class Audience:
     logs: set[str] = field(default_factory=set)
     shadows: set[str] = field(default_factory=set)
     names_people: bool = False
+    lacks_team: bool = False
     people: list[str] = field(default_factory=list)
     missing: list[Verdict] = field(default_factory=list)
     valid_until: float = inf
@@ -249,6 +251,8 @@ class Directory:
         if people:
             of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)
             audience.personal, audience.names_people = of_people.destinations.keys() - of_people.shadows, True
+            has_team = any(owner.startswith("team:") for owner in owners)
+            audience.lacks_team = not has_team and all(text.startswith("alarm:team") for text in people)
         self._audiences[key] = now, audience
         return audience
 
@@ -390,9 +394,9 @@ class Directory:
 
 
 def _names_people(text: str, owners: Collection[str]) -> bool:
-    """Whether an address names people, not a receiver. For ``alarm:team``, the alarm must have a team."""
+    """Whether an address names people, not a receiver. An alarm may well lack an owner or an assignee."""
     address = _parse_address(text)
-    if address.kind == "alarm":
+    if address.kind == "alarm" and address.name != "team":
         return any(owner.startswith(f"{address.name}:") for owner in owners)
     return address.kind != "receiver"
 

@@ -588,13 +588,20 @@ def test_a_rule_that_reaches_nobody_needs_no_fallback_while_another_reaches_some
     assert (desk.open(), desk.marks) == (["a opened > pager"], {})
 
 
+@pytest.mark.parametrize("team", ["", "undeclared"])
+def test_a_chat_room_does_not_stand_in_for_a_team_that_does_not_exist(team):
+    desk = Desk(rule(after=0, to=["alarm:team", "pager"]), pagers={"boss"}, fallback=["boss"])
+    assert desk.open(team=team) == ["a opened > boss pager"]
+
+
 def test_webhook_feed_does_not_count_as_notifying_a_person():
     desk = Desk(rule(after=0, to=["alarm:team"]), rule("feed", to=[], notifier="webhook"), rotas={})
     assert (desk.open(), desk.marks) == ([], {"a": "unknown"})
 
 
 def test_the_fallback_is_paged_once_and_then_reminded():
-    desk = Desk(rule(after=0, to=["alarm:team"], repeat="1h"), rule("too", after=0, to=["gone"]), fallback=["boss"])
+    rules = rule(after=0, to=["alarm:team"], repeat="1h"), rule("too", after=0, to=["gone"])
+    desk = Desk(*rules, pagers={"boss"}, fallback=["boss"])
     assert (desk.open(), desk.marks) == (["a opened > boss"], {})
     assert (desk.messages[0].context.occasion, desk.messages[0].context.unreachable) == ("fallback", ("alarm:team",))
     assert desk.wait(HOUR) + desk.end() == ["a reminder > boss", "a resolve > boss"]
