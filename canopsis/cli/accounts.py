@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import argparse
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 
-from canopsis.api.auth.permissions import custom_roles
 from canopsis.cli.audit_trail import entry, operator
 from canopsis.cli.common import DONE, own_prefix, print_line, show_json
-from canopsis.core.role import RESERVED_ROLES
+from canopsis.core.references.check import ReferenceCheck
+from canopsis.core.references.fields import ROLE
+from canopsis.core.references.names import Names
 from canopsis.errors import InputError
 from canopsis.ops.config_files import settings
 from canopsis.store.access import audit, revoked_keys, sessions, users
@@ -19,6 +22,7 @@ from canopsis.store.access.accounts import facts_of
 from canopsis.store.access.users import User
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
+from canopsis.store.references import read_items
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +62,10 @@ class Accounts:
             raise InputError("NAME", name, available, problem=problem, advice=f"Choose an existing one: {available}")
         return user
 
-    def require_roles(self, roles: Sequence[str]) -> None:
-        """Raise InputError if any of the roles does not exist. Raises StoreError if the database fails."""
-        available = [*RESERVED_ROLES, *sorted(custom_roles(self.db))]
-        for role in roles:
-            if role not in available:
-                raise InputError.unknown("--role", role, ", ".join(available))
+    def resolve_roles(self, roles: Sequence[str]) -> list[str]:
+        """Return the ids of the roles, which may be written in any letter case. Raises InputError, StoreError."""
+        references = ReferenceCheck(Names(partial(read_items, self.db)), time.time())
+        return [references.resolve_id(ROLE, role, "--role") for role in roles]
 
     def ignore_revoked_key(self, revocation_id: str) -> None:
         """Stop the alarms for posts with a revoked key. Raises StoreError."""

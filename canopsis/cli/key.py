@@ -88,7 +88,7 @@ def make_key(site: Accounts, args: argparse.Namespace) -> None:
     """Create an API key for a user and print its secret."""
     user = site.existing(args.user)
     if args.role:
-        site.require_roles([args.role])
+        [args.role] = site.resolve_roles([args.role])
     now = time.time()
     until = now + read_duration(args.lasts, "--for", shortest=60, longest=MAX_KEY_LIFETIME) if args.lasts else None
     key, secret = new_key(args.name, args.role, until, now, args.state_scale)

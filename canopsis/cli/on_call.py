@@ -284,8 +284,8 @@ def _replace_contact(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int
     _show(
         args,
         references,
-        ("KIND", "ID"),
-        [(reference["kind"], reference["id"]) for reference in references],
+        ("KIND", "NAME"),
+        [(reference["kind"], reference["name"]) for reference in references],
         f"nothing names {args.contact}",
     )
     if references and not args.json:

@@ -36,10 +36,11 @@ from canopsis.core.batches import chunks_by_size
 from canopsis.core.config_as_code.items import DEFAULT_KIND, item_of, kind_names
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.notifications.why.dry_run import RuleDryRun
+from canopsis.core.references.fields import REPLACEABLE_KINDS
 from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
-from canopsis.errors import truncate
+from canopsis.errors import InputError, truncate
 from canopsis.formats.config_as_code import as_list, documents_in, items_in, with_secrets
 from canopsis.formats.encodings import FileDecoder
 
@@ -51,6 +52,7 @@ canopsis rules try rules.yml --event event.json        dry run, together with th
 canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the saved rules
 canopsis rules try ops.yml --alarm web1/disk --at "sunday 03:00"   who would be notified, and when
 canopsis rules delete owners
+canopsis rules delete dba --kind team --replace-with Platform   hand over its hosts and rules first
 canopsis rules list --kind table         lookup tables
 canopsis rules list --kind notification-rule           notification rules
 canopsis rules list --kind mail-server                 the servers that send their mail
@@ -98,6 +100,7 @@ def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParser
     add_encoding_option(apply)
     delete = verbs.add_parser("delete", help=f"delete {noun}s")
     delete.add_argument("ids", nargs="+", metavar="ID")
+    delete.add_argument("--replace-with", metavar="NAME", help="first give its uses to this other item of the kind")
     for verb, run in ((listing, _list), (show, _show), (apply, _apply), (delete, _delete)):
         verb.set_defaults(run=run, kind=first)
         verb.add_argument("--json", action="store_true", help="print JSON")
@@ -218,9 +221,14 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
+    if args.replace_with and args.kind not in REPLACEABLE_KINDS:
+        raise InputError.unknown("--kind", args.kind, ", ".join(REPLACEABLE_KINDS))
     results = {}
     for name in args.ids:
-        response = api.call("DELETE", _path(args.kind, name))
+        path = _path(args.kind, name)
+        if args.replace_with:
+            api.data("PUT", f"{path}/references", msgspec.json.encode({"replacement": args.replace_with}))
+        response = api.call("DELETE", path)
         results[f"{args.kind} {name}"] = (response.good, "deleted" if response.good else response.problem())
     return _print_results(args, results)
 

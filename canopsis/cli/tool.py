@@ -85,8 +85,7 @@ def _row(tool: Document) -> tuple[str, ...]:
 def _add(site: Accounts, args: argparse.Namespace) -> None:
     if not re.fullmatch(WORD, args.name):
         raise InputError("NAME", args.name, WORDS)
-    roles = args.roles or [SEND_ONLY]
-    site.require_roles(roles)
+    roles = site.resolve_roles(args.roles or [SEND_ONLY])
     key, secret = new_key(DEFAULT_KEY_NAME, None, None, time.time(), args.state_scale)
 
     def create(old: User | None) -> User:

@@ -122,7 +122,7 @@ def _limits(key: AuthKey) -> str:
 def _ensure(site: Accounts, args: argparse.Namespace) -> None:
     old = users.get(site.db, _name(args.user))
     if args.roles:
-        site.require_roles(args.roles)
+        args.roles = site.resolve_roles(args.roles)
     user = wanted(
         old or User(name=args.user),
         roles=args.roles,

@@ -12,6 +12,7 @@ from canopsis.core.chain import RUNNER
 if TYPE_CHECKING:
     from canopsis.core.disk_reserve.reserve import Shortage
     from canopsis.core.on_call.inactive import InactiveContact
+    from canopsis.core.references.dangling import DanglingReference
 
 Severity = Literal["warning", "starting", "degraded", "down"]
 """``down``: events are not accepted or not processed. ``starting``: temporary. ``warning``: the site is healthy."""
@@ -80,7 +81,7 @@ _UNNOTIFIED_REASONS = {
     "gap": ("nobody is on call", "fill the gap in the rota, or add an override"),
     "unknown": (
         "an address names nobody",
-        "correct the address, or give the alarms a team that is the id of a contact",
+        "correct the address, or declare the team that the alarms have",
     ),
     "inactive": ("the user of a contact is disabled or deleted", "replace the contact, or restore the user"),
     "failed": ("the delivery failed", "fix the receiver (its own warning shows the error)"),
@@ -312,6 +313,7 @@ class HealthFacts:
     inactive: Sequence[InactiveContact] = ()
     failing: Sequence[FailingDestination] = ()
     lacks_fallback: bool = False
+    dangling: Sequence[DanglingReference] = ()
     lost: Sequence[LostFailure] = ()
     spool: SpoolBacklog | None = None
     shortage: Shortage | None = None
@@ -347,6 +349,7 @@ def problems(facts: HealthFacts) -> tuple[Problem, ...]:
     all_problems += [NO_FALLBACK] if facts.lacks_fallback else []
     all_problems += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
     all_problems += [*_of_destinations(facts.failing), *map(inactive_contact_warning, facts.inactive)]
+    all_problems += _of_dangling(facts.dangling)
     all_problems += [*_of_lost_failures(facts.lost), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
     return tuple(sorted(all_problems, key=lambda problem: SEVERITIES.index(problem.severity)))
 
@@ -641,6 +644,14 @@ def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
     if len(silent) > MAX_LISTED_SOURCES:
         todo = "see: canopsis sources"
         yield Problem("warning", "sources", f"{len(silent) - MAX_LISTED_SOURCES} more are silent", todo)
+
+
+def _of_dangling(dangling: Sequence[DanglingReference]) -> Iterator[Problem]:
+    for reference in dangling[:MAX_LISTED_RULES]:
+        yield Problem("warning", reference.where, reference.what, reference.todo)
+    if len(dangling) > MAX_LISTED_RULES:
+        what = f"{len(dangling) - MAX_LISTED_RULES} more lead nowhere"
+        yield Problem("warning", "references", what, "see the Overview, or: canopsis api GET /dangling-references")
 
 
 def _of_rules(unusable: Sequence[UnusableRule]) -> Iterator[Problem]:

@@ -28,6 +28,8 @@ SEND_ONLY_RIGHTS = frozenset({"events:create", "sources:create", "recent_changes
 
 RESERVED_ROLES = (*BUILT_IN_ROLES, SEND_ONLY)
 
+SCOPE_FIELDS = frozenset({"perimeter", "facts"})
+
 MAX_RIGHTS = 200
 MAX_FACTS = 20
 """The maximum number of searches in a role's ``facts``. Each one is evaluated again every few seconds."""

@@ -12,13 +12,17 @@ from canopsis.core.events.event import Event
 from canopsis.core.facts import FACTS, UNKNOWN
 from canopsis.core.matching.prefilter import Prefilter
 from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
+from canopsis.engines.context.names import resolve_names
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store.live_rules import LiveRules
+from canopsis.store.references import LiveNames
 from canopsis.store.rules import RuleCount
 
 _ENTITY_FIELDS = frozenset({"component", "resource", "entity_id", *FACTS}) - {"tags"}
 """The fields that are the same in all events of an entity, unless an event carries its own entity metadata."""
+
+_NAME_FIELDS = frozenset({"team", "owner", "alert_team"})
 
 
 class EventFilter(Engine):
@@ -30,6 +34,7 @@ class EventFilter(Engine):
         self._partitions = partitions
         self._rules = LiveRules(KIND)
         self._entities = KnownEntities(partitions)
+        self._names = LiveNames()
         self._filters: Filters | None = None
         self._prefilter: Prefilter | None = None
         self._entity_may_match: dict[str, bool] = {}
@@ -49,6 +54,11 @@ class EventFilter(Engine):
         if not filters.rules:
             return Effects(forward=list(batch.events))
 
+        if not filters.fields.isdisjoint(_NAME_FIELDS):
+            names = self._names.current(ctx)
+            if self._entities.use_names(names):
+                self._entity_may_match = {}
+            resolve_names(batch.events, names)
         may_match = self._may_match(batch.events)
         if uses_facts:
             self._load_entities(list(compress(batch.events, may_match)), ctx)

@@ -11,14 +11,15 @@ from canopsis.core.entities.selection import Selection, selection_of
 from canopsis.core.facts import INFOS
 from canopsis.core.matching.search import all_words, any_of, name_pattern, of_infos
 from canopsis.core.parameters import ANY_KEY, flag, repeated, several, text, texts
+from canopsis.core.references.fields import PERSON, TEAM, refers_to
 from canopsis.core.status import STATES
 from canopsis.core.subject import names_of
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Query, build_filter
 
 Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")]
-Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
-Owners = Annotated[Sequence[str], texts("Only this owner; repeat it for any of several.")]
+Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several."), refers_to(TEAM)]
+Owners = Annotated[Sequence[str], texts("Only this owner; repeat it for any of several."), refers_to(PERSON)]
 Parents = Annotated[Sequence[str], texts("Only what is behind this parent host; repeat it for any of several.")]
 Literally = Annotated[bool, flag("Take `*` in names, tags and words as an ordinary character.")]
 Infos = Annotated[

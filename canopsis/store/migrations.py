@@ -65,6 +65,7 @@ from canopsis.store.old_shapes import events as old_events
 from canopsis.store.old_shapes import notices as old_notices
 from canopsis.store.old_shapes import progress as old_progress
 from canopsis.store.old_shapes import rotas as old_rotas
+from canopsis.store.references import respelling
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -190,6 +191,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "the keys of external users need a recent login", users.start_key_deadlines),
     (11, "sources of Prometheus and Grafana alerts keep their names", source_mappings.keep_first_mapping),
     (11, "rotas are recorded, so that later changes are notified", old_rotas.record_known_rotas),
+    (11, "names of teams and people become their ids", respelling.migrate),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

@@ -12,6 +12,7 @@ from canopsis.core.entities.entity import business_service_entity, id_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import moment, texts, words
 from canopsis.core.recent_changes import RecentChange, related_entities, related_periods
+from canopsis.core.references.fields import BUSINESS_SERVICE, refers_to
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
@@ -39,7 +40,9 @@ class ChangeQuery(Query, frozen=True):
     LIST = _LIST
 
     host: Annotated[Sequence[str], texts("Changes of this host.")] = ()
-    business_service: Annotated[Sequence[str], texts("Changes of the business service with this id.")] = ()
+    business_service: Annotated[
+        Sequence[str], texts("Changes of the business service with this id."), refers_to(BUSINESS_SERVICE)
+    ] = ()
     search: Annotated[str, words("Words to find in the name, the summary, the author or the source.")] = ""
     since: Annotated[float | None, moment("Made at or after this time.")] = msgspec.field(name="from", default=None)
     until: Annotated[float | None, moment("Made before this time.")] = msgspec.field(name="to", default=None)

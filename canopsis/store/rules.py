@@ -5,6 +5,7 @@
     since: When the rule last replaced a version that is now in ``past_rules``.
     origin: What created the rule. It is kept when the rule changes.
     deleted_user: The name of a contact's user, once that user has been deleted. It is kept when the contact changes.
+    former_names: The names that the item has had, or has taken over. References and labels can still use them.
     message_warnings: The last failure of each optional part of a rule's messages. Saving the rule clears them.
     unusable: Why this release cannot use a rule that an earlier release stored.
 ``rule_versions`` holds ``{_id: <kind>, version}``. Each change increments it in the same transaction (an engine does so
@@ -28,6 +29,7 @@ from pymongo.client_session import ClientSession
 from canopsis.base.hashing import blake2b
 from canopsis.core.health import UnusableRule
 from canopsis.core.parameters import flag, text, words
+from canopsis.core.references.names import FORMER_NAMES
 from canopsis.core.rules.ambiguities import describe_ambiguity, first_ambiguity
 from canopsis.core.rules.kinds import kinds as known_kinds
 from canopsis.core.rules.rule import MAX_PRIORITY, SERVER_FIELDS, ConfigObject, Rule, document_of, parse
@@ -56,6 +58,7 @@ _LIST = Listing(COLLECTION, {"priority": "rule.priority", "id": "id", "updated":
 _SEARCHED = ("id", "rule.name", "rule.description")
 _LEGACY_COLLECTION = "filter_rules"
 _MAX_ID_LENGTH = 64
+_MAX_FORMER_NAMES = 100
 _FORBIDDEN_IN_ID = re.compile(r"[^A-Za-z0-9_.-]")
 
 
@@ -291,7 +294,24 @@ def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
     facts |= {"warnings": list(change.warnings)} if change.warnings else {}
     facts |= {"since": change.at} if old and "ends" in old else {}
     facts |= {name: old[name] for name in ("origin", DELETED_USER) if name in old} if old else {}
+    facts |= _former_names(old, change.document) if old else {}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
+
+
+def _former_names(old: Document, new: Document) -> Document:
+    names = dict.fromkeys((*old.get(FORMER_NAMES, ()), old["rule"].get("name")))
+    former = [name for name in names if name and name != new.get("name")]
+    return {FORMER_NAMES: former[-_MAX_FORMER_NAMES:]} if former else {}
+
+
+def add_former_names(db: Store, kind: str, rule_id: str, names: Sequence[str]) -> None:
+    """Let an item also answer to the names of one that it replaces. Raises StoreError."""
+    change = {"$addToSet": {FORMER_NAMES: {"$each": list(names)}}}
+    _write_versioned(
+        db,
+        kind,
+        lambda session: db[COLLECTION].find_one_and_update({"_id": _key(kind, rule_id)}, change, session=session),
+    )
 
 
 def _keep_past(db: Store, replaced: Iterable[Document], at: datetime, session: ClientSession) -> None:

@@ -16,6 +16,7 @@ from pymongo import ASCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
 from canopsis.core.parameters import flag, text, words
+from canopsis.core.references.fields import ROLE, RoleId, refers_to
 from canopsis.errors import InputError
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -43,7 +44,7 @@ class View(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     query: dict[str, Any]
     layout: dict[str, Any]
     shared: bool
-    start: list[str]
+    start: list[RoleId]
 
 
 class ViewQuery(Query, frozen=True):
@@ -52,7 +53,7 @@ class ViewQuery(Query, frozen=True):
     LIST = _LIST
 
     screen: Annotated[str | None, text("Only views of this screen, as in `alarms`.", 64)] = None
-    role: Annotated[str | None, text("Only views that are the start page of this role.", 64)] = None
+    role: Annotated[str | None, text("Only views that are the start page of this role.", 64), refers_to(ROLE)] = None
     shared: Annotated[bool | None, flag("Only views that are, or are not, shared.")] = None
     search: Annotated[str, words("Words to find in the title.")] = ""
 

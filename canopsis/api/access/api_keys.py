@@ -17,6 +17,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.core.events.fields import SCALES
+from canopsis.core.references.fields import RoleId
 from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
 from canopsis.store.access import accounts, revoked_keys, users
@@ -38,7 +39,7 @@ class OwnKeyRequest(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """An API key to create. The optional ``role`` limits its permissions, and the optional ``until`` is its expiry."""
 
     id: Annotated[str, word("Name of the key, such as the tool that uses it.")]
-    role: Annotated[str, text("A role that limits the key to fewer rights than its user has.", 64)] = ""
+    role: Annotated[RoleId, text("A role that limits the key to fewer rights than its user has.", 64)] = ""
     until: Time | None = None
     state_scale: Annotated[
         str, text("Default meaning of states 0 to 3 in events sent with this key.", 64, allowed=SCALES)
@@ -195,8 +196,6 @@ def _check_key_limits(call: Call, user: User, requested: OwnKeyRequest) -> None:
 
     Raises InputError, RequestError (403).
     """
-    if requested.role:
-        call.site.roles.demand_known({"role": requested.role})
     roles = tuple(user.roles)
     call.site.roles.require_rights_of_user(call.identity, Identity(user.name, roles, "authkey", requested.role or None))
     check_expiry(call, requested.until)

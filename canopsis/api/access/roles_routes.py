@@ -13,12 +13,10 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.api.rules.crud import crud_of
-from canopsis.core.role import BUILT_IN_ROLES, KIND, SEND_ONLY, SEND_ONLY_RIGHTS, BuiltInRole, Role
+from canopsis.core.role import BUILT_IN_ROLES, KIND, SCOPE_FIELDS, SEND_ONLY, SEND_ONLY_RIGHTS, BuiltInRole, Role
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("roles", service="roles")
-
-_SCOPE_FIELDS = frozenset({"perimeter", "facts"})
 
 
 def _allow(call: Call, sent: Role | None, _found: Document | None) -> None:
@@ -29,8 +27,8 @@ def _allow(call: Call, sent: Role | None, _found: Document | None) -> None:
 
 def _keep_scoped(_call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
     """Give a role an empty scope if a PATCH removed its last scope field, or it would cover everything."""
-    had_scope = stored is not None and not _SCOPE_FIELDS.isdisjoint(stored)
-    if request.method == "PATCH" and had_scope and _SCOPE_FIELDS.isdisjoint(sent):
+    had_scope = stored is not None and not SCOPE_FIELDS.isdisjoint(stored)
+    if request.method == "PATCH" and had_scope and SCOPE_FIELDS.isdisjoint(sent):
         return {**sent, "perimeter": []}
     return sent
 

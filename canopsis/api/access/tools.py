@@ -17,6 +17,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.core.events.fields import SCALES
+from canopsis.core.references.fields import RoleId
 from canopsis.core.role import SEND_ONLY
 from canopsis.core.rules.rule import Time
 from canopsis.errors import RequestError
@@ -32,7 +33,7 @@ class NewTool(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """A tool account to create, with its first key."""
 
     id: Annotated[str, word("Name of the tool, such as am1.")]
-    roles: Annotated[list[str], msgspec.Meta(min_length=1, max_length=MAX_ROLES)] = msgspec.field(
+    roles: Annotated[list[RoleId], msgspec.Meta(min_length=1, max_length=MAX_ROLES)] = msgspec.field(
         default_factory=lambda: [SEND_ONLY]
     )
     until: Time | None = None
@@ -83,7 +84,6 @@ def declare(resource: Resource) -> None:
 
 def create_tool(call: Call) -> Response:
     new: NewTool = call.body
-    call.site.roles.demand_known({f"roles[{index}]": name for index, name in enumerate(new.roles)})
     call.site.roles.require_rights_of_user(call.identity, Identity(new.id, tuple(new.roles), "authkey"))
     check_expiry(call, new.until)
     until = new.until.timestamp() if new.until else None

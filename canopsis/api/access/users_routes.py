@@ -18,6 +18,7 @@ from canopsis.api.http.body import read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.references.fields import RoleId
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
 from canopsis.store.access import accounts, users
@@ -37,7 +38,7 @@ _NAME = msgspec.Meta(
     extra={"allowed": NAMES},
 )
 _ROLES = msgspec.Meta(
-    description="One per line, such as reader, operator or admin. A user without roles has no rights.",
+    description="A user without roles has no rights.",
     max_length=MAX_ROLES,
 )
 _PASSWORD = new_password("A new password ends all sessions. Omit it to keep the current one.")
@@ -47,7 +48,7 @@ class UserAccount(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """A user account to create or replace."""
 
     id: Annotated[str, _NAME]
-    roles: Annotated[list[str], _ROLES] = msgspec.field(default_factory=list)
+    roles: Annotated[list[RoleId], _ROLES] = msgspec.field(default_factory=list)
     enabled: bool = True
     full_name: Annotated[str, text("The person's name, or the account's purpose.", 200)] = ""
     mail: Annotated[str, text("The mail address.", 254)] = ""
@@ -90,7 +91,6 @@ def _editable_fields(shown: Document) -> Document:
 def _allow(call: Call, sent: UserAccount | None, stored: Document | None) -> None:
     """Raise RequestError (403) if the account has, or would get, permissions that the caller does not have."""
     if sent is not None:
-        call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
         call.site.roles.require_rights_of_user(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
     if stored is not None:
         call.site.roles.require_rights_of_user(call.identity, Identity(stored["id"], tuple(stored["roles"]), "session"))

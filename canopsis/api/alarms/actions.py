@@ -21,6 +21,7 @@ from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType, Objection
 from canopsis.core.events.fields import EVENT_ID, EVENT_IDS
+from canopsis.core.references.fields import PersonId
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError, RequestError
 
@@ -82,7 +83,7 @@ def parameters_of(action: EventType) -> type[ActionBody]:
 
 
 def _meta(kind: object, description: str, schema: dict[str, Any]) -> Meta:
-    if kind is str:
+    if kind in (str, PersonId):
         return text(description.capitalize() + ".", 1024)
     if kind is float and "minimum" in schema:
         return Meta(ge=schema["minimum"], le=schema.get("maximum"), extra_json_schema=schema)

@@ -217,7 +217,9 @@ def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection)
 
 
 def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
-    query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
+    query: AlarmQuery = arguments.read_object(
+        AlarmQuery, given, call.now, within=call.scope, names=call.references.names
+    )
     return call.ask(alarms.matching_ids, query, MAX_ALARMS_PER_ACTION + 1)
 
 

@@ -16,7 +16,7 @@ from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import demand_known, directory
+from canopsis.api.notifications.directory import directory
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import alarm_id, display_name
 from canopsis.core.entities.entity import id_of
@@ -28,14 +28,16 @@ from canopsis.core.notifications.paging.manual_pages import find_next_step
 from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.why.findings import Finding, verdict_at
-from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES
+from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.recent_changes import related_entities
+from canopsis.core.references.fields import Recipient
 from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
 from canopsis.store.notifications import notices
 
 Addresses = Annotated[
-    Annotated[list[str], Meta(min_length=1, max_length=MAX_ADDRESSES)] | str, Meta(description=ADDRESSES_DESCRIPTION)
+    Annotated[list[Recipient], Meta(min_length=1, max_length=MAX_ADDRESSES)] | Recipient,
+    Meta(description=ADDRESSES_DESCRIPTION),
 ]
 
 
@@ -158,8 +160,9 @@ def _find_open_alarm(call: Call, thing: ItemLookup) -> Alarm:
 
 
 def _requested_addresses(call: Call) -> list[str]:
-    addresses: list[str] = [call.body.to] if isinstance(call.body.to, str) else call.body.to
-    demand_known(call, addresses, "to")
+    to: list[str] | str = call.body.to
+    addresses = [to] if isinstance(to, str) else to
+    check_addresses(addresses, "to")
     return addresses
 
 

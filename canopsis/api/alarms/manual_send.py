@@ -12,12 +12,13 @@ from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
-from canopsis.api.rules.crud import stored_rule, stored_rules
+from canopsis.api.rules.crud import stored_rules
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.paging.changes import AlarmChange
 from canopsis.core.notifications.recipients.receiver import KIND
 from canopsis.core.notifications.rule import BY_HAND
-from canopsis.errors import InputError, RequestError, bounded
+from canopsis.core.references.fields import RECEIVER, refers_to
+from canopsis.errors import RequestError
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import change_feed
 from canopsis.store.notifications import notices
@@ -26,7 +27,7 @@ from canopsis.store.notifications import notices
 class SendRequest(msgspec.Struct, forbid_unknown_fields=True):
     """The receiver to send an alarm to."""
 
-    receiver: Annotated[str, text("The id of a receiver.", 64)]
+    receiver: Annotated[str, text("The id of a receiver.", 64), refers_to(RECEIVER)]
 
 
 class TrackingReceiver(msgspec.Struct):
@@ -74,13 +75,6 @@ def declare(resource: Resource, thing: ItemLookup) -> None:
 
 def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     call.changes["after"] = call.body
-    if stored_rule(call, KIND.name, receiver) is None:
-        known = (
-            bounded(", ".join(tracker.id for tracker in _list_trackers(call))) or "none yet: make one (kind: receiver)"
-        )
-        allowed = f"the id of a receiver; those that make tickets or page: {known}"
-        advice = "" if _list_trackers(call) else "Add a receiver for your ticket system or pager under Receivers"
-        raise InputError("receiver", receiver, allowed, problem="{value} was not found", advice=advice)
     if why := _rejection_reason(call, alarm, receiver):
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
     event_id = call.backend.new_id()

@@ -78,7 +78,8 @@ def _views(call: Call) -> Views:
         problem = "a filter cannot be combined with the parameter view"
         raise InputError(name, request.args[name], allowed, problem=problem, advice="Put the filters into each view")
     queries = (MultiDict(parse_qsl(query_string, keep_blank_values=True)) for query_string in given)
-    return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)
+    names = call.references.names
+    return tuple(View(arguments.read(AlarmQuery, query, call.now, names=names), call.scope) for query in queries)
 
 
 def _redirect_to_stream_port(call: Call) -> Response:

@@ -13,6 +13,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.base.ids import new_id
+from canopsis.core.references.fields import RoleId
 from canopsis.core.rules.rule import check_storable
 from canopsis.errors import InputError, RequestError
 from canopsis.store import views
@@ -26,7 +27,7 @@ MAX_VIEW_BYTES = 32 << 10
 ADMIN_RIGHT = "roles:update"
 """The permission needed to set a role's start page or to change another user's shared view."""
 
-Role = Annotated[str, word("Name of a role.")]
+Role = Annotated[RoleId, word("Name of a role.")]
 
 
 class SentView(View, kw_only=True):
@@ -88,6 +89,13 @@ def _allow(call: Call, sent: View | None, stored: Document | None) -> None:
         raise RequestError(403, detail, {"field": "role", "value": call.user, "allowed": f"the right {ADMIN_RIGHT}"})
 
 
+def _check_unused(_call: Call, sent: View | None, stored: Document | None) -> None:
+    if sent is None and stored is not None and stored["start"]:
+        problem = f"{stored['title']} is still the start page of the roles {', '.join(stored['start'])}"
+        advice = "Remove these roles from the view first"
+        raise InputError("id", stored["id"], "a view that is nobody's start page", problem=problem, advice=advice)
+
+
 VIEWS = Crud(
     "/views",
     ItemLookup("view", "view_id", views.get, personal=True),
@@ -103,5 +111,6 @@ VIEWS = Crud(
     limit=MAX_VIEW_BYTES,
     bounded=True,
     allow=_allow,
+    check_links=_check_unused,
 )
 VIEWS.declare(resource)

@@ -15,7 +15,7 @@ from canopsis.api.backend.cache import OUTAGE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, read
-from canopsis.core.role import BUILT_IN_ROLES, KIND, RESERVED_ROLES, SEND_ONLY, SEND_ONLY_RIGHTS, BuiltInRole, Role
+from canopsis.core.role import BUILT_IN_ROLES, KIND, SEND_ONLY, SEND_ONLY_RIGHTS, BuiltInRole, Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
@@ -75,13 +75,6 @@ class Roles:
         """Return each right of the caller with its scope, which is None for all entities. Raises StoreError."""
         scopes = {right: self._unresolved_scope(identity, right) for right in sorted(self.lowest)}
         return {right: scope for right, scope in scopes.items() if scope != NOTHING}
-
-    def demand_known(self, names: Mapping[str, str]) -> None:
-        """Raise InputError if a role does not exist. ``names`` maps each input field to the role name in it."""
-        known = [*RESERVED_ROLES, *sorted(self._custom_roles.get(KIND.name, 0.0) or {})]
-        for field, name in names.items():
-            if name not in known:
-                raise InputError.unknown(field, name, ", ".join(known))
 
     def require_rights_of_user(self, identity: Identity | None, other: Identity) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``other``. Raises StoreError."""

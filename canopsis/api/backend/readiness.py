@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from canopsis.api.backend.interfaces import Backend, BrokerSnapshot, QueueDepth
@@ -21,6 +21,8 @@ from canopsis.core.health import (
     Server,
     SpoolBacklog,
 )
+from canopsis.core.references.dangling import DanglingReference
+from canopsis.core.references.names import index_rights
 from canopsis.errors import BrokerPermissionError, StoreError, TransportError
 from canopsis.store import (
     alarms,
@@ -39,9 +41,12 @@ from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import failures
+from canopsis.store.references.dangling import find_dangling
 
 STATUS_TTL = 1.0
 """Seconds to cache a health check, so that frequent probes cannot overload the servers."""
+
+_CACHE_TIME_PER_READ_TIME = 100
 
 COUNTS_TTL = 10.0
 """Seconds to cache the counts and the failing destinations, because each query scans every matching document."""
@@ -101,6 +106,7 @@ class Readiness:
         clock: Callable[[], float] = time.monotonic,
         logins: Callable[[], Sequence[Server]] = tuple,
         spool: Callable[[], SpoolBacklog | None] = lambda: None,
+        rights: Iterable[str] = (),
     ) -> None:
         self._backend = backend
         self._chain = tuple(chain)
@@ -108,6 +114,8 @@ class Readiness:
         self._lock = threading.Lock()
         self._logins = logins
         self._spool = spool
+        self._rights = index_rights(rights)
+        self._dangling: tuple[float, Sequence[DanglingReference]] = (float("-inf"), ())
         self._servers_checked_at = self._readiness_checked_at = self._counted_at = float("-inf")
         self._counts = StatusCounts((), 0)
         self._failing: tuple[float, Sequence[FailingDestination]] = (float("-inf"), ())
@@ -192,6 +200,7 @@ class Readiness:
                 inactive=ask(inactive_contacts.find_in_use, self._backend.now()),
                 failing=self._failing_destinations(),
                 lacks_fallback=self.lacks_fallback(),
+                dangling=self.dangling(),
             )
         except StoreError as error:
             return HealthFacts(), [], str(error)
@@ -212,6 +221,16 @@ class Readiness:
             is_lacking = self._backend.database.ask(fallback.is_lacking, self._backend.now())
             self._lacks_fallback = self._clock(), is_lacking
         return is_lacking
+
+    def dangling(self) -> Sequence[DanglingReference]:
+        """Return the references that lead nowhere. Slow results are cached longer. Raises StoreError."""
+        valid_until, dangling = self._dangling
+        began = self._clock()
+        if began > valid_until:
+            dangling = self._backend.database.ask(find_dangling, self._backend.now(), self._rights)
+            seconds = self._clock() - began
+            self._dangling = began + _CACHE_TIME_PER_READ_TIME * seconds, dangling
+        return dangling
 
     def _known_chain(self) -> Sequence[Process]:
         return self._chain or self._stored_chain()

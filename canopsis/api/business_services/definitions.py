@@ -12,7 +12,6 @@ from msgspec import Meta, structs
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
 from canopsis.core.business_services.business_service import (
     KIND,
@@ -26,7 +25,6 @@ from canopsis.core.business_services.health import Health
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.entities.scope import Scope
 from canopsis.core.rules.rule import parse
-from canopsis.core.status_pages import status_page
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.store import rules
 from canopsis.store.business_services import definitions, states
@@ -126,9 +124,6 @@ def check_references(call: Call, sent: BusinessService) -> None:
     may_close_cycle = not is_planned or bool(stored and added)
     if may_close_cycle and (path := find_cycle(sent.id, children_of)):
         raise _cycle_error(path)
-    for index, member in enumerate(sent.members):
-        if name := member.business_service:
-            demand_stored(call, (KIND.name, name), f"members[{index}].business_service", name)
 
     # Earlier releases had no limit. What they stored can still be edited, and what they exported still loads.
     if added and not is_planned:
@@ -139,27 +134,10 @@ def check_references(call: Call, sent: BusinessService) -> None:
             raise InputError("members", added, f"at most {MAX_DEPTH} levels of business services", text)
 
 
-def _require_unused(call: Call, service_id: str) -> None:
-    # A plan may delete thousands. Its deletions come last, so none of them gains a parent meanwhile.
-    if _PARENTS not in call.cache:
-        call.cache[_PARENTS] = _parents(call)
-    parents = call.cache[_PARENTS].get(service_id, ())
-    using = [f"business service {parent}" for parent in parents if stored_rule(call, KIND.name, parent)]
-    for page in stored_rules(call, status_page.KIND.name)[status_page.KIND.name]:
-        if any(service["business_service"] == service_id for service in page["services"]):
-            using.append(f"status page {page['id']}")
-    if using:
-        allowed = f"a business service that nothing uses; first change {bounded(', '.join(sorted(using)))}"
-        advice = f"First remove it from {bounded(', '.join(sorted(using)))}"
-        raise InputError("id", service_id, allowed, problem="{value} is still in use", advice=advice)
-
-
-def _allow(call: Call, sent: BusinessService | None, stored: Document | None) -> None:
+def _allow(call: Call, sent: BusinessService | None, _stored: Document | None) -> None:
     require_no_scope(call)
     if sent is not None:
         check_references(call, sent)
-    elif stored is not None:
-        _require_unused(call, stored["id"])
 
 
 def _is_in_scope(scope: Scope, stored: Document) -> bool:

@@ -38,6 +38,7 @@ from canopsis.core.business_services.replay import replay, transitions_of
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.maintenance.availability import intervals, mark_gaps
 from canopsis.core.parameters import choice, integer, period, texts
+from canopsis.core.references.fields import BUSINESS_SERVICE, refers_to
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.store import entities, monitoring_gaps
@@ -52,7 +53,9 @@ _PERIOD = period("in the zone of each SLA; default: this month")
 
 class SlaQuery(msgspec.Struct, frozen=True):
     period: Annotated[str, _PERIOD] = ""
-    business_service: Annotated[Sequence[str], texts("Only this business service; repeat it for several.")] = ()
+    business_service: Annotated[
+        Sequence[str], texts("Only this business service; repeat it for several."), refers_to(BUSINESS_SERVICE)
+    ] = ()
 
 
 class SlaReportQuery(msgspec.Struct, frozen=True):

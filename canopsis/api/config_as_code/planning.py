@@ -17,13 +17,13 @@ from canopsis.api.http.call import Call
 from canopsis.api.json_encoding import encode
 from canopsis.core.config_as_code.differences import ConfigDifference, differences, is_same
 from canopsis.core.config_as_code.items import (
-    MUTUALLY_REFERRING_KINDS,
     Item,
     as_json,
     canonical_form,
     defaults_of,
     item_of,
     kind_names,
+    list_needed_kinds,
 )
 from canopsis.core.config_as_code.plan import ConfigPlan, ItemChange
 from canopsis.core.config_as_code.references import reject_references
@@ -156,7 +156,7 @@ class Planner:
             self._unchanged += 1
             return
         shown = crud.masked(existing) if existing else None
-        crud.allow(self._authorize(section, "PUT"), parsed, shown)
+        crud.check(self._authorize(section, "PUT"), parsed, shown)
         stored[item.id] = canonical_form(parsed)
         fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
         warnings = [*map(describe_ambiguity, crud.ambiguities(parsed)), *crud.warnings(parsed)]
@@ -190,7 +190,7 @@ class Planner:
         for key in sorted(to_delete, key=lambda item: (-depths.get(item, 0), item)):
             shown = section.crud.masked(stored[key])
             try:
-                section.crud.allow(self._authorize(section, "DELETE"), None, shown)
+                section.crud.check(self._authorize(section, "DELETE"), None, shown)
             except (InputError, RequestError) as error:
                 yield _rejected_step(section, key, error)
             else:
@@ -206,7 +206,7 @@ def _in_order(
     An item may be rejected only because it refers to one that is planned later. So for kinds that refer to each other,
     rejected items are planned again until no more are accepted.
     """
-    for is_mutual, group in groupby(kinds, MUTUALLY_REFERRING_KINDS.__contains__):
+    for is_mutual, group in groupby(kinds, lambda kind: kind in list_needed_kinds(kind)):
         steps = [step for kind in group for step in plan(kind, None)]
         while is_mutual and (accepted := [step for step in steps if step.change.action != "refuse"]):
             yield from accepted

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from typing import Annotated, Any
 from urllib.parse import quote
@@ -19,6 +19,7 @@ from canopsis.api.http.etags import check_preconditions, is_conditional, precond
 from canopsis.api.http.read_only import changed_fields, is_read_item, without_read_only
 from canopsis.api.http.responses import one
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
+from canopsis.core.references.fields import PersonId, TeamId
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities
 from canopsis.store.entities import Entity, edits, plans
@@ -45,8 +46,8 @@ class EntityChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The entity attributes to change. An omitted field is left unchanged, and null removes a value."""
 
     enabled: Annotated[bool | None, msgspec.Meta(description="A disabled host or service has no alarm.")] = None
-    team: Annotated[str | None, msgspec.Meta(description="The team that looks after it.")] = None
-    owner: Annotated[str | None, msgspec.Meta(description="The person who is responsible for it.")] = None
+    team: Annotated[TeamId | None, msgspec.Meta(description="The team that looks after it.")] = None
+    owner: Annotated[PersonId | None, msgspec.Meta(description="The person who is responsible for it.")] = None
     tags: Annotated[Names, msgspec.Meta(description="Its own tags; in a form, one per line.")] = None
     parents: Annotated[
         Names, msgspec.Meta(description="The hosts that it depends on, by name or by id; in a form, one per line.")
@@ -76,7 +77,8 @@ resource.item(PATH, "Show an entity.", ENTITY, answer=Entity)
     answers={201: "Created; `Location` has its URL.", 409: "This entity already exists; use PATCH to change it."},
 )
 def create_entity(call: Call) -> Response:
-    edit = edit_of(_check_fields(object_in(call.content), ("component", "resource", *EDITABLE_FIELDS)))
+    sent = _check_fields(object_in(call.content), ("component", "resource", *EDITABLE_FIELDS))
+    edit = edit_of(_with_ids(call, sent, None))
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
         raise RequestError(409, f"entity {edit.id} already exists; use PATCH to change it", members)
@@ -102,7 +104,9 @@ def change_entity(call: Call) -> Response:
         sent = changed_fields(without_read_only(sent, response_type=Entity, body_type=EntityChange), entity)
         if isinstance(infos := sent.get("infos"), dict):
             sent["infos"] = changed_fields(infos, entity["infos"])
-    edit = edit_of(_check_fields(sent, EDITABLE_FIELDS) | {"entity_id": entity["_id"]}, "update")
+    edit = edit_of(
+        _with_ids(call, _check_fields(sent, EDITABLE_FIELDS), entity) | {"entity_id": entity["_id"]}, "update"
+    )
     return respond_with_etag(request, _store(call, edit, entity))
 
 
@@ -127,6 +131,14 @@ def _check_fields(sent: dict[str, object], fields: Sequence[str]) -> dict[str, o
         allowed = f"the fields {', '.join(fields)}; put other values in infos"
         raise InputError(name, sent[name], allowed, problem="there is no such field")
     return sent
+
+
+def _with_ids(call: Call, sent: Mapping[str, object], stored: Document | None) -> dict[str, object]:
+    """Resolve the team and the owner. Unlike an import, one edit cannot bring a team that nobody has declared."""
+    references = call.references
+    resolved = references.resolve(EntityChange, sent)
+    references.check(EntityChange, resolved, stored)
+    return resolved
 
 
 def _store(call: Call, edit: Edit, existing: Document | None) -> Document:

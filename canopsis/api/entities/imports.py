@@ -38,6 +38,7 @@ from canopsis.store.entities import edits, plans, staging
 from canopsis.store.entities.edits import EditOptions, EntityOutcome
 from canopsis.store.entities.plans import Plan
 from canopsis.store.entities.staging import Series
+from canopsis.store.references import respelling
 
 resource = Resource("entity_imports", service="entities")
 
@@ -379,7 +380,8 @@ def _import_error(plan: Plan, file_details: dict[str, object], *, can_skip: bool
 
 
 def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
-    outcomes = call.ask(edits.apply, batch.edits, EditOptions(call.now, batch.origin, batch.dry_run), call.weigh)
+    with_ids = call.ask(respelling.resolve_edits, batch.edits)
+    outcomes = call.ask(edits.apply, with_ids, EditOptions(call.now, batch.origin, batch.dry_run), call.weigh)
     shown = [outcome for outcome in outcomes if outcome.outcome != "unchanged"]
     report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
     call.changes["after"] = _audit_options(batch) | {"counts": report.counts}

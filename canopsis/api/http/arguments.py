@@ -15,6 +15,8 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.facts import INFO_NAMES, is_info_name
 from canopsis.core.matching import search
 from canopsis.core.parameters import ANY_KEY, Parameter, choice, cursor, declared_name, integer, offset_cursor, words
+from canopsis.core.references.fields import SCHEMA_KEY
+from canopsis.core.references.names import Names
 from canopsis.core.schedules.durations import AmbiguousDurationError
 from canopsis.errors import InputError
 from canopsis.store.alarms import FilterOrTags
@@ -87,17 +89,19 @@ def read(
     now: float,
     weigh: SizeCheck = allow_any_size,
     within: Scope | None = None,
+    names: Names | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Parse query parameters into the struct ``kind``; return None if the endpoint declares no struct.
 
     For a list query, ``within`` restricts the results to certain entities, and ``weigh`` reserves memory for them.
-    Raises InputError for an unknown, repeated or invalid parameter.
+    ``names`` resolves the parameters that refer to something. Raises InputError for an unknown, repeated or invalid
+    parameter.
     """
     parameters = parameters_of(kind)
     known = {parameter.name: field for field, parameter in parameters.items()}
     from_text: dict[str, Any] = {}
     if kind is not None and _TEXT.name in known and _TEXT.name in given:
-        given, from_text = _expand_search(kind, given, now)
+        given, from_text = _expand_search(kind, given, now, names)
     ignores_unknown = kind is not None and issubclass(kind, ThirdPartyQuery)
     for name in given:
         if not declared_name(name, known) and name not in COMMON_PARAMETERS and not ignores_unknown:
@@ -106,10 +110,14 @@ def read(
     values = _values(parameters, known, given, now)
     if kind is None:
         return None
+    if names is not None:
+        values |= {
+            field: _with_ids(values[field], target, names) for field, target in _targets(kind) if field in values
+        }
     if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
         texts = values[known[search.NOT_PARAMETER]]
         values[known[search.NOT_PARAMETER]] = [
-            exclusion for text in texts for exclusion in _parse_exclusion(kind, text, now)
+            exclusion for text in texts for exclusion in _parse_exclusion(kind, text, now, names)
         ]
     if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
@@ -120,6 +128,21 @@ def read(
     elif issubclass(kind, Query):
         values[_PAGING] = Paging(within=within)
     return kind(**values, **from_text)
+
+
+@cache
+def _targets(kind: type[msgspec.Struct]) -> list[tuple[str, str]]:
+    """Return each field of a query that refers to something, with its target."""
+    annotations = ((field.name, getattr(field.type, "__metadata__", ())) for field in msgspec.structs.fields(kind))
+    metas = ((name, meta) for name, own in annotations for meta in own if isinstance(meta, msgspec.Meta))
+    return [(name, meta.extra[SCHEMA_KEY].target) for name, meta in metas if meta.extra and SCHEMA_KEY in meta.extra]
+
+
+def _with_ids(value: str | list[str], target: str, names: Names) -> str | list[str]:
+    if isinstance(value, str):
+        return names.resolve(target, value)
+    # The text stays, because history may have it from before it named anything.
+    return list(dict.fromkeys([*value, *(item_id for text in value for _, item_id in names.find(target, text))]))
 
 
 def _values(
@@ -145,24 +168,24 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
     return [(key, element) for element in _value(replace(parameter, name=name), texts, now)]
 
 
-def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
+def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float, names: Names | None) -> Iterator[Any]:
     """Parse the search text of a ``not`` parameter, and yield the query whose matches are to be excluded.
 
     Yields nothing if the text has no terms. Raises InputError.
     """
     # ``show`` and ``fold`` select the kind of list, so they cannot be negated.
-    names = {
+    filters = {
         name: parameter
         for name, parameter in search_filters(kind).items()
         if name not in (search.NOT_PARAMETER, "show", "fold")
     }
-    terms = list(search.read(text, names))
+    terms = list(search.read(text, filters))
     if terms:
-        yield read(kind, MultiDict(terms), now)
+        yield read(kind, MultiDict(terms), now, names=names)
 
 
 def _expand_search(
-    kind: type[msgspec.Struct], given: MultiDict[str, str], now: float
+    kind: type[msgspec.Struct], given: MultiDict[str, str], now: float, names: Names | None
 ) -> tuple[MultiDict[str, str], dict[str, Any]]:
     """Expand the search parameter ``q``, such as ``state:critical disk``, into individual query parameters.
 
@@ -184,7 +207,7 @@ def _expand_search(
             own_parameters.setlistdefault(parameter).extend(parameters.poplist(parameter))
         own_parameters[_LITERAL] = parameters.get(_LITERAL, "false")
         try:
-            as_filter = read(kind, own_parameters, now)
+            as_filter = read(kind, own_parameters, now, names=names)
         except InputError:
             if name != "severity":
                 raise
@@ -199,13 +222,14 @@ def read_object(
     now: float,
     weigh: SizeCheck = allow_any_size,
     within: Scope | None = None,
+    names: Names | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Parse a JSON object into a query struct, treating its fields as query parameters. Raises InputError."""
     for name, value in given.items():
         if value is None or isinstance(value, Mapping):
             raise InputError(name, value, "a text, a number, true or false, or a list of them")
     pairs = [(name, _as_text(item)) for name, value in given.items() for item in _as_list(value)]
-    return read(kind, MultiDict(pairs), now, weigh, within)
+    return read(kind, MultiDict(pairs), now, weigh, within, names)
 
 
 def _as_list(value: object) -> Sequence[object]:

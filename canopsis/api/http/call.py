@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Concatenate, ParamSpec, TypeVar
@@ -33,20 +34,30 @@ from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import Parameter
+from canopsis.core.references.check import ReferenceCheck
+from canopsis.core.references.documents import has_references
+from canopsis.core.references.fields import RIGHT
+from canopsis.core.references.names import Items, Names, index_rights
 from canopsis.core.role import BuiltInRole, Verb
+from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.store.live_rules import LiveKinds
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
+from canopsis.store.references.names import BUILT_IN_ITEMS, read_items
 from canopsis.store.rules import Counts
 
 P = ParamSpec("P")
 T = TypeVar("T")
 R = TypeVar("R", bound=Rule)
 A = TypeVar("A")
+S = TypeVar("S", bound=msgspec.Struct)
 
 EXTENSION = "canopsis"
+
+SHARED_REFERENCES = "references"
+"""The key in ``Call.cache`` under which a request for many items keeps one ``ReferenceCheck`` for all of them."""
 
 RejectedInput = tuple[Mapping[str, Any] | bytes, str]
 """The fields of a rejected event, or a body that could not be converted, and the reason."""
@@ -120,7 +131,7 @@ class Call:
     """The ``before`` and ``after`` values for the audit trail. Handlers that write fill them in."""
     cache: dict[str, Any] = field(default_factory=dict)
     """What a handler has computed and needs again for the next item of this request."""
-    foreseen: Callable[[str], Mapping[str, dict[str, Any]]] | None = None
+    foreseen: Callable[[str], dict[str, Any]] | None = None
     """Set during a configuration plan. Returns the rules of a kind by id, as they will be after this change."""
     via: str = ""
     """Set if another route, such as ``mcp``, calls this operation for its caller."""
@@ -154,7 +165,35 @@ class Call:
         """The request body, parsed into the struct that the endpoint declares. Raises InputError naming the field."""
         if self.endpoint.body is None or self.endpoint.body.kind is None:
             return None
-        return read_struct(object_in(self.content), self.endpoint.body.kind)
+        return self.read(object_in(self.content), self.endpoint.body.kind)
+
+    def read(self, sent: Mapping[str, Any], kind: type[S], stored: Mapping[str, Any] | None = None) -> S:
+        """Parse fields into a struct, with ids for the names in them. ``stored`` is what they replace."""
+        if not has_references(kind):
+            return read_struct(sent, kind)
+        references = self.references
+        resolved = references.resolve(kind, sent, stored)
+        parsed = read_struct(resolved, kind)
+        references.check(kind, resolved, stored)
+        return parsed
+
+    @property
+    def references(self) -> ReferenceCheck:
+        """Resolves and checks names. It reads each kind when it first needs it, so keep it while nothing is written."""
+        shared: ReferenceCheck | None = self.cache.get(SHARED_REFERENCES)
+        return shared or ReferenceCheck(Names(self._read_names), self.now, lists_names=self.scope is None)
+
+    def _read_names(self, kind: str) -> Items:
+        if kind == RIGHT:
+            return index_rights(self.site.roles.lowest)
+        if self.foreseen is not None and kind in kinds():
+            return ChainMap(self.foreseen(kind), dict(BUILT_IN_ITEMS.get(kind, {})))
+        if kind in kinds():
+            return self.ask(read_items, kind)
+        if kind not in self.cache:
+            self.cache[kind] = self.ask(read_items, kind)
+        items: Items = self.cache[kind]
+        return items
 
     @property
     def backend(self) -> Backend:
@@ -308,7 +347,8 @@ def create_site(
     login_methods = build_login_methods(LoginContext(settings, backend.database, backend.now))
     roles = Roles(backend.database, lowest_roles(endpoints))
     spool, spool_backlog = open_spool(settings.spool if streams is None else None, backend.broker)
-    readiness = Readiness(backend, settings.chain, logins=LoginServers(login_methods.logins).known, spool=spool_backlog)
+    logins = LoginServers(login_methods.logins).known
+    readiness = Readiness(backend, settings.chain, logins=logins, spool=spool_backlog, rights=roles.lowest)
     backpressure = Backpressure(backend.database)
     restore = RestoreWatch(backend.database)
     return Site(

@@ -12,12 +12,14 @@ import msgspec
 from flask import Response, request
 
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
-from canopsis.api.http.call import Call
+from canopsis.api.http.call import SHARED_REFERENCES, Call
 from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, as_stored
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import many, one, partial_success
+from canopsis.core.references.documents import has_references
 from canopsis.core.role import BuiltInRole
+from canopsis.core.rules.rule import document_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
@@ -108,6 +110,8 @@ class Crud(Generic[S, Q]):
         put_all: Stores several items regardless of revision. Returns the old and new document of each.
         allow: An extra permission check on the call, the new item (None to delete) and the stored document. Raises
             RequestError (403).
+        item_kind: The kind by which references name these items.
+        check_links: Checks what an item does to those that it names or that name it. It is called like ``allow``.
         fill: Adds omitted fields, even the id, to a body before it is parsed.
         complete: Derives fields of a parsed item from the stored document, if any.
         requires_id: The body of a new item needs an id, although there is a ``fill``.
@@ -141,6 +145,8 @@ class Crud(Generic[S, Q]):
     bounded: bool = False
     put_all: Callable[[Store, Sequence[S], str], Sequence[tuple[Document | None, Document]]] | None = None
     allow: Callable[[Call, S | None, Document | None], None] = _allow_all
+    item_kind: str = ""
+    check_links: Callable[[Call, S | None, Document | None], None] = _allow_all
     fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
     complete: Callable[[Call, S, Document | None], S] = lambda _call, sent, _stored: sent
     get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
@@ -194,7 +200,7 @@ class Crud(Generic[S, Q]):
     def create(self, call: Call) -> Response:
         """Handle POST: create an item, or fail with 409 if its id exists."""
         sent = self.read(call, object_in(call.content), None)
-        self.allow(call, sent, None)
+        self.check(call, sent, None)
         stored = call.ask(self.put, sent, call.user, 0)
         call.changes["after"] = stored
         if stored is None:
@@ -224,13 +230,14 @@ class Crud(Generic[S, Q]):
         keys = [str(sent.get(KEY, "")) for sent in call.body.data]
         existing = {} if self.get_all is None else call.ask(self.get_all, keys)
         conflicts = self.conflicts(call.body.data)
+        call.cache[SHARED_REFERENCES] = call.references
         for key, sent in zip(keys, call.body.data, strict=True):
             if key in conflicts:
                 outcomes.append(ItemOutcome(key, "refused", str(conflicts[key])))
                 continue
             try:
                 parsed = self.read(call, sent, existing.get(key))
-                self.allow(call, parsed, existing.get(key))
+                self.check(call, parsed, existing.get(key))
             except (InputError, RequestError) as error:
                 outcomes.append(ItemOutcome(key, "refused", str(error)))
             else:
@@ -256,7 +263,7 @@ class Crud(Generic[S, Q]):
     def remove(self, call: Call) -> Response:
         stored = self.thing.find(call)
         check_preconditions(request, stored)
-        self.allow(call, None, stored)
+        self.check(call, None, stored)
         key = call.path[self.thing.segment]
         if not call.ask(self.delete, key, stored["rev"] if is_conditional(request) else None):
             raise precondition_failed(request, "If-Match", "it has changed since you read it")
@@ -271,7 +278,8 @@ class Crud(Generic[S, Q]):
         """
         if is_read_item(sent):
             sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
-        parsed = self.complete(call, self._parse(self.fill(call, sent, existing)), existing)
+        filled = self.fill(call, call.references.resolve(self.kind, sent, existing), existing)
+        parsed = self.complete(call, self.parse_fields(filled), existing)
         if strict and (ambiguities := self.ambiguities(parsed)):
             stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(existing)}
             for error in ambiguities:
@@ -279,18 +287,25 @@ class Crud(Generic[S, Q]):
                     raise error
         return parsed
 
-    def _parse(self, fields: Mapping[str, Any]) -> S:
+    def check(self, call: Call, sent: S | None, stored: Document | None) -> None:
+        """Check that an item may be stored, or deleted if ``sent`` is None. Raises InputError, RequestError."""
+        self.allow(call, sent, stored)
+        if sent is not None and has_references(self.kind):
+            call.references.check(self.kind, document_of(sent), stored, self.item_kind)
+        self.check_links(call, sent, stored)
+
+    def parse_fields(self, fields: Mapping[str, Any]) -> S:
         return self.parse(fields) if self.parse is not None else read_struct(fields, self.kind)
 
     def _stored_ambiguities(self, stored: Document | None) -> Sequence[InputError]:
         try:
-            return self.ambiguities(self._parse(self.written(stored))) if stored else ()
+            return self.ambiguities(self.parse_fields(self.written(stored))) if stored else ()
         except InputError:
             return ()
 
     def store(self, call: Call, sent: S, rev: int | None, existing: Document | None) -> Document:
         """Check permission, then store a new or changed item. Raises RequestError (403, 409, 412), StoreError."""
-        self.allow(call, sent, existing)
+        self.check(call, sent, existing)
         stored = call.ask(self.put, sent, call.user, rev)
         if stored is not None:
             call.changes.update(before=existing, after=stored)

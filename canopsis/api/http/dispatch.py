@@ -23,8 +23,10 @@ from canopsis.api.http.call import Call, Endpoint, RejectedInput, Site, current_
 from canopsis.api.json_encoding import encode
 from canopsis.api.limits import Lease
 from canopsis.core.entities.scope import Scope
+from canopsis.core.references.names import Names
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
+from canopsis.store.references import read_items
 
 RETRIES_HEADER = "X-Canopsis-Retries"
 """With the value ``true``, the client prefers a 503 to the web server's spool."""
@@ -109,7 +111,7 @@ def call_operation(
         site=site,
         endpoint=endpoint,
         identity=outer.identity,
-        query=read_object(endpoint.query, query, outer.now, outer.weigh, scope),
+        query=read_object(endpoint.query, query, outer.now, outer.weigh, scope, outer.references.names),
         path=path,
         content=Content() if body is None else Content(JSON, encode(body)),
         weigh=outer.weigh,
@@ -206,7 +208,8 @@ def _call(
         if endpoint.key_parameter:
             arguments = arguments.copy()
             arguments.poplist(endpoint.key_parameter)
-        query = read_query(endpoint.query, arguments, site.backend.now(), weigh, admitted[1])
+        names = Names(lambda kind: site.backend.database.ask(read_items, kind))
+        query = read_query(endpoint.query, arguments, site.backend.now(), weigh, admitted[1], names)
     if content is None:
         content = read(request, endpoint.body, lease) if endpoint.body and lease else Content()
     retries = request.headers.get(RETRIES_HEADER, "").lower() == "true"

@@ -11,18 +11,17 @@ from flask import Response
 from msgspec import Meta
 
 from canopsis.api.alarms.manual_pages import clear_page_alarm
-from canopsis.api.http.body import object_in, read_struct, text
+from canopsis.api.http.body import object_in, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import one
 from canopsis.api.incidents.reading import find_incident, may_see_service, visible_part
-from canopsis.core.business_services import business_service
 from canopsis.core.incidents.incident import MAX_SERVICES, MAX_TITLE, MajorIncident, Severity, StoredIncident
 from canopsis.core.incidents.timeline import IncidentEntry
+from canopsis.core.references.fields import BUSINESS_SERVICE, BusinessServiceId
 from canopsis.core.status_pages.status_page import Phase
 from canopsis.errors import InputError, RequestError
-from canopsis.store import rules
 from canopsis.store.incidents import collection, copying, entries
 
 MAX_NOTES = 1000
@@ -32,7 +31,7 @@ _YEAR = 366 * 86_400
 Title = Annotated[str, text("For your colleagues. It is never published.", MAX_TITLE)]
 SeverityField = Annotated[Severity, Meta(description="1 is the worst.")]
 ServiceIds = Annotated[
-    list[Annotated[str, text("The id of a business service.", 64)]],
+    list[Annotated[BusinessServiceId, text("A business service.", 64)]],
     Meta(description="Those of its alarms are included anyway.", max_length=MAX_SERVICES),
 ]
 
@@ -76,10 +75,10 @@ def clean_title(title: str) -> str:
 
 
 def check_services(call: Call, service_ids: Sequence[str]) -> None:
-    stored = call.ask(rules.get_all, business_service.KIND.name, service_ids)
-    for service_id in service_ids:
-        if service_id not in stored or not may_see_service(call, service_id):
-            raise InputError.not_found("business_services", service_id, "an id from canopsis business-services list")
+    """Reject a business service outside the caller's scope just like one that does not exist."""
+    for index, service_id in enumerate(service_ids):
+        if not may_see_service(call, service_id):
+            raise call.references.build_not_found(BUSINESS_SERVICE, service_id, f"business_services[{index}]")
 
 
 def change_incident(call: Call) -> Response:
@@ -87,7 +86,7 @@ def change_incident(call: Call) -> Response:
     fields = object_in(call.content)
     if is_read_item(fields):
         fields = without_read_only(fields, response_type=MajorIncident, body_type=MajorIncidentChange)
-    sent = read_struct(fields, MajorIncidentChange)
+    sent = call.read(fields, MajorIncidentChange, {"business_services": incident.business_services})
     wanted = _validate_fields(call, incident, sent)
     changed = {name: value for name, value in wanted.items() if value != getattr(incident, name)}
     before = {name: getattr(incident, name) for name in ("phase", *changed)}

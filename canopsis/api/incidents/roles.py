@@ -13,12 +13,13 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.responses import one
 from canopsis.api.incidents.editing import record
 from canopsis.api.incidents.reading import find_incident, has_right
-from canopsis.api.notifications.references import directory
+from canopsis.api.notifications.directory import directory
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types.page import DEFAULT_HOST
 from canopsis.core.incidents.incident import IncidentRole, StoredIncident
 from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.contact import Contact
+from canopsis.core.references.fields import Recipient
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 from canopsis.store.display_names import find_person_names
@@ -29,7 +30,7 @@ class NewIncidentRole(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """A role to give. A rota or a team stands for whoever is on call now."""
 
     role: IncidentRole
-    to: Annotated[str, text("contact:ID, rota:ID or team:ID. Empty: the caller, who is not paged.", 128)] = ""
+    to: Annotated[Recipient, text("contact:ID, rota:ID or team:ID. Empty: the caller, who is not paged.", 128)] = ""
 
 
 class AssignedIncidentRole(msgspec.Struct):

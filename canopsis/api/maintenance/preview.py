@@ -86,7 +86,7 @@ def preview(call: Call) -> Response:
     """Preview the maintenance window in the request body. Raises InputError, RequestError (403), StoreError."""
     sent = object_in(call.content)
     window = WINDOWS.read(call, sent, find(call, str(sent.get("id") or "")))
-    WINDOWS.allow(call, window, None)
+    WINDOWS.check(call, window, None)
     # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     host_checks = [rule.matches for rule in call.rules(grouping_rule.KIND).rules if rule.rule.by == "host"]

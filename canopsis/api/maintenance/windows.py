@@ -12,10 +12,8 @@ import msgspec
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of
 from canopsis.core.alarms.change import display_name
-from canopsis.core.business_services import business_service
 from canopsis.core.entities.scope import Scope
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
@@ -54,14 +52,8 @@ def _with_unix_time(comment: object) -> object:
 
 
 def _allow(call: Call, sent: MaintenanceWindow | None, stored: Document | None) -> None:
-    """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope.
-
-    Raises InputError if the window newly names a business service that does not exist.
-    """
+    """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope."""
     if call.scope is None:
-        for index, name in enumerate(sent.business_services if sent is not None else ()):
-            if name not in (stored or {}).get("business_services", ()):
-                demand_stored(call, (business_service.KIND.name, name), f"business_services[{index}]", name)
         return
     if stored is not None and not is_within_scope(call.scope, stored):
         detail = f"the id {stored['id']} belongs to a window outside your scope: choose another id"
@@ -136,7 +128,7 @@ def get_if_readable(call: Call, window_id: str) -> Document | None:
 def validate_window(call: Call, sent: Mapping[str, Any], stored: Document | None) -> MaintenanceWindow:
     """Parse a submitted window and check that the user may save it. Raises InputError, RequestError (403)."""
     window = WINDOWS.read(call, sent, stored)
-    _allow(authorize_call(call, "update" if stored else "create"), window, stored)
+    WINDOWS.check(authorize_call(call, "update" if stored else "create"), window, stored)
     return window
 
 

@@ -12,7 +12,6 @@ from msgspec import structs
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.notifications.connection_check import ConnectionCheck, check_connection
-from canopsis.api.notifications.references import demand_unused
 from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule
 from canopsis.core.notifications.recipients.mail_server import KIND, SECRETS, MailServer
 from canopsis.core.rules.rule import parse
@@ -40,15 +39,9 @@ def _restore_secrets(server: MailServer, before: Document) -> MailServer:
     return structs.replace(server, **secrets)
 
 
-def _demand_unused(call: Call, sent: MailServer | None, stored: Document | None) -> None:
-    if sent is None and stored is not None:
-        demand_unused(call, KIND.name, stored["id"])
-
-
 SERVERS = replace(
     crud_of(KIND, MaskedRuleStore(KIND.name, NOTIFIER.shown, _restore_secrets)),
     parse=_parse_server,
-    allow=_demand_unused,
 )
 SERVERS.declare(resource)
 

@@ -13,8 +13,8 @@ from flask import Response
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
+from canopsis.api.notifications.directory import directory
 from canopsis.api.notifications.notifier_settings import crud_with_settings, demand_complete, demand_settings
-from canopsis.api.notifications.references import demand_known, directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.rules.dry_runs import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
 from canopsis.core.alarms.alarm import Alarm
@@ -50,13 +50,8 @@ for _name, _why in notifiers().broken.items():
 
 
 def _allow(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
-    """Raise InputError if a rule refers to a missing recipient or mail server. A disabled rule is not checked."""
-    if rule is None or not rule.enabled:
-        return
-    demand_complete(call, rule)
-    demand_known(call, rule.to, "to")
-    for place, step in enumerate(rule.escalate):
-        demand_known(call, step.to, f"escalate[{place}].to")
+    if rule is not None and rule.enabled:
+        demand_complete(call, rule)
 
 
 RULES = replace(crud_with_settings(KIND), allow=_allow)

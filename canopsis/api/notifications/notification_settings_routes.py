@@ -11,7 +11,6 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.connection_check import ConnectionCheck, check_connection
-from canopsis.api.notifications.references import demand_known
 from canopsis.api.rules.crud import MaskedRuleStore, crud_of
 from canopsis.core.notifications.notification_settings import KIND, NotificationSettings
 from canopsis.errors import InputError
@@ -23,10 +22,9 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("notification_settings", service="notification_settings")
 
 
-def _check(call: Call, sent: NotificationSettings | None, _found: Document | None) -> None:
+def _check(_call: Call, sent: NotificationSettings | None, _found: Document | None) -> None:
     if sent is None:
         return
-    demand_known(call, sent.fallback, "fallback")
     if sent.heartbeat_url:
         try:
             check_url(sent.heartbeat_url)

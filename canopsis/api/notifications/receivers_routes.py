@@ -10,7 +10,6 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.notifier_settings import crud_with_settings, demand_complete
-from canopsis.api.notifications.references import demand_unused
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.core.notifications.recipients.receiver import KIND, Receiver
 from canopsis.core.notifications.rule import BY_HAND
@@ -19,11 +18,9 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("receivers", service="receivers")
 
 
-def _allow(call: Call, sent: Receiver | None, stored: Document | None) -> None:
+def _allow(call: Call, sent: Receiver | None, _stored: Document | None) -> None:
     if sent is not None:
         demand_complete(call, sent)
-    elif stored is not None:
-        demand_unused(call, KIND.name, stored["id"])
 
 
 RECEIVERS = replace(crud_with_settings(KIND), allow=_allow)

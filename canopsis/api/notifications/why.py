@@ -12,7 +12,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import directory
+from canopsis.api.notifications.directory import directory
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import subjects_of

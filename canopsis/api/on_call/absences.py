@@ -13,7 +13,6 @@ from msgspec import Meta, structs
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.responses import many, one
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.on_call.rotas import (
     demand_contact,
     list_own_rotas,
@@ -82,7 +81,7 @@ class ShownAbsence(msgspec.Struct, kw_only=True):
 def add_absence(call: Call) -> Response:
     new, attendance = _build_absence(call, call.body), read_attendance(call)
     demand_own_person(call, new.contact, "contact")
-    demand_stored(call, (contact.KIND.name, new.contact), "contact", new.contact)
+    call.references.resolve_id(contact.KIND.name, new.contact, "contact")
     if new.replacement:
         _check_replacement(call, new)
     count = sum(absence.contact == new.contact for absence in _find_visible(call))
@@ -191,35 +190,6 @@ def remove_absence(call: Call) -> Response:
     return one(DeletedItem(absence.id))
 
 
-def find_stand_in_rotas(call: Call, contact_id: str) -> list[str]:
-    """Return the ids of the rotas in which an absence gave a contact a shift that has not ended."""
-    shifts = (shift for absence in _find_visible(call) for shift in absence.shifts if _is_pending(shift, call.now))
-    return sorted({shift.rota for shift in shifts if shift.override.contact == contact_id})
-
-
-def replace_stand_in(call: Call, old: str, new: str) -> None:
-    """Let the contact ``new`` stand in wherever ``old`` does. Raises StoreError."""
-    for absence in _find_visible(call):
-        shifts = tuple(
-            structs.replace(shift, override=structs.replace(shift.override, contact=new))
-            if shift.override.contact == old
-            else shift
-            for shift in absence.shifts
-        )
-        replacement = new if absence.replacement == old else absence.replacement
-        changed = structs.replace(absence, replacement=replacement, shifts=shifts)
-        if changed != absence:
-            call.ask(ABSENCES.put, changed, call.user, None)
-
-
-def demand_no_stand_in(call: Call, contact_id: str) -> None:
-    """Raise RequestError (409) if a contact is chosen to stand in for somebody."""
-    for absence in _find_visible(call):
-        if absence.replacement == contact_id:
-            advice = f"Remove that absence, or run canopsis on-call replace {contact_id} --with CONTACT."
-            raise RequestError(409, f"{contact_id} stands in for {absence.contact}. {advice}")
-
-
 def overrule(call: Call, rota_id: str, override: Override) -> tuple[str, ...]:
     """Let a new override apply although its contact is away, and return a warning for each such absence."""
     key = override_key(rota_id, override)
@@ -298,9 +268,8 @@ def _update(call: Call, absence_id: str, change: Callable[[Absence], Absence]) -
 
 def _check_replacement(call: Call, new: Absence) -> None:
     demand_own_person(call, new.replacement, "replacement")
-    demand_stored(call, (contact.KIND.name, new.replacement), "replacement", new.replacement)
-    if new.replacement == new.contact or new.replacement not in read_attendance(call).active_contacts:
-        raise InputError("replacement", new.replacement, "another contact, whose user is enabled")
+    if new.replacement == new.contact:
+        raise InputError("replacement", new.replacement, "somebody other than the person who is away")
 
 
 def _find_overlapping(call: Call, contact_id: str, rota_id: str, period: Period) -> list[Absence]:

@@ -10,7 +10,6 @@ from msgspec import Meta
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import calendar, many, partial_success
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.on_call.rotas import (
     change_overrides,
     demand_contact,
@@ -27,6 +26,7 @@ from canopsis.core.on_call import calendar_export, calendar_import, contact, ove
 from canopsis.core.on_call.names import ContactMatcher
 from canopsis.core.on_call.rota import OnCallPosition
 from canopsis.core.parameters import text
+from canopsis.core.references.fields import CONTACT, ROTA, ContactId, refers_to
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError, RequestError
@@ -35,18 +35,20 @@ from canopsis.errors import InputError, RequestError
 class ShiftExportQuery(msgspec.Struct, frozen=True):
     """Selects the shifts to export. Give either ``rota`` or ``contact``."""
 
-    rota: Annotated[str | None, text("The primary on-call shifts and gaps of this rota.", 64)] = None
-    contact: Annotated[str | None, text("The times in which this contact is first or second on call.", 64)] = None
+    rota: Annotated[str | None, text("The primary on-call shifts and gaps of this rota.", 64), refers_to(ROTA)] = None
+    contact: Annotated[
+        str | None, text("The times in which this contact is first or second on call.", 64), refers_to(CONTACT)
+    ] = None
 
 
 class ShiftImport(msgspec.Struct, forbid_unknown_fields=True):
     """An iCalendar file whose events are imported as overrides of an on-call rota."""
 
-    rota: Annotated[str, Meta(description="The id of the rota.", max_length=64)]
+    rota: Annotated[str, Meta(description="The id of the rota.", max_length=64), refers_to(ROTA)]
     content: Annotated[str, Meta(description="The text of the iCalendar file.")]
     place: OnCallPosition = 1
     names: Annotated[
-        dict[str, str], Meta(description="Maps calendar names to contacts, as in Al: alice.", max_length=1000)
+        dict[str, ContactId], Meta(description="Maps calendar names to contacts, as in Al: alice.", max_length=1000)
     ] = {}
     days: Annotated[int, Meta(description="How many days of shifts to import, from now.", ge=1, le=731)] = 366
     timezone: Annotated[str, Meta(description="For times in the file that name no zone; empty: the rota's.")] = ""
@@ -90,5 +92,4 @@ def import_shifts(call: Call) -> Response:
 def _names(call: Call, sent: ShiftImport) -> ContactMatcher:
     for name, contact_id in sent.names.items():
         demand_own_person(call, contact_id, f"names.{name}")
-        demand_stored(call, (contact.KIND.name, contact_id), f"names.{name}", contact_id)
     return ContactMatcher(list_people(call), sent.names)

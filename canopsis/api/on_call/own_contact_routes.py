@@ -14,7 +14,7 @@ from canopsis.api.http.crud import PATCH_BODY, merge_patch
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.read_only import changed_fields
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import demand_known, directory
+from canopsis.api.notifications.directory import directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.on_call.contacts_routes import CONTACTS
 from canopsis.api.rules.crud import parse_storable_rule, stored_rule, stored_rules
@@ -25,6 +25,7 @@ from canopsis.core.on_call import team
 from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, OWN_FIELDS, Contact
 from canopsis.core.push import push_address
+from canopsis.core.references.fields import Recipient
 from canopsis.core.rules.rule import parse
 from canopsis.core.slack import slack_address
 from canopsis.errors import InputError, RequestError
@@ -60,7 +61,7 @@ class OwnContact(msgspec.Struct):
 class ChannelTest(msgspec.Struct, forbid_unknown_fields=True):
     """The channel to test."""
 
-    to: Annotated[str, text("An address of your contact, or one of its choices.", 320)]
+    to: Annotated[Recipient, text("An address of your contact, or one of its choices.", 320)]
 
 
 class ChannelTestResult(msgspec.Struct):
@@ -119,7 +120,6 @@ def change_own_contact(call: Call) -> Response:
 def send_channel_test(call: Call) -> Response:
     person, _ = find_own_contact(call)
     _demand_choice(call, person, call.body.to, "to")
-    demand_known(call, [call.body.to], "to")
     destination = directory(call).destination_name(call.body.to, person)
     if destination is None:
         raise InputError.missing("phone", person.phone, "your phone number, and save it before the test")

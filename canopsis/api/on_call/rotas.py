@@ -9,7 +9,6 @@ from typing import Any
 from msgspec import structs
 
 from canopsis.api.http.call import Call
-from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_stored, demand_unused
 from canopsis.api.on_call.team_scope import (
     demand_own_person,
     demand_own_rota,
@@ -18,6 +17,7 @@ from canopsis.api.on_call.team_scope import (
     read_attendance,
 )
 from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
+from canopsis.api.rules.references import check_forwarding
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.core.on_call import contact
@@ -25,6 +25,8 @@ from canopsis.core.on_call.edits import continue_turns
 from canopsis.core.on_call.overrides import prune_overrides
 from canopsis.core.on_call.rota import KIND, Override, Rota
 from canopsis.core.on_call.turns import counting_of
+from canopsis.core.references.documents import Reference
+from canopsis.core.references.fields import Declaration
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules, team_rotas, user_contacts
@@ -62,11 +64,9 @@ def _allow(call: Call, sent: Rota | None, stored: Document | None) -> None:
         demand_own_rota(call, sent.id)
         _check_announce(call, sent, stored or {})
         for name, field in sent.contacts(call.now).items():
-            demand_contact(call, sent.id, name, field)
-    elif stored is not None:
-        if call.scope is not None:
-            raise RequestError(403, "A team cannot delete its rota. Ask an admin.")
-        demand_unused(call, KIND.name, stored["id"])
+            demand_own_person(call, name, field)
+    elif call.scope is not None:
+        raise RequestError(403, "A team cannot delete its rota. Ask an admin.")
 
 
 def _check_announce(call: Call, sent: Rota, stored: Document) -> None:
@@ -81,7 +81,6 @@ def _check_announce(call: Call, sent: Rota, stored: Document) -> None:
         if named is not None and named["notifier"] not in QUIET_NOTIFIERS:
             allowed = f"a receiver of one of these kinds: {', '.join(QUIET_NOTIFIERS)}"
             raise InputError(field, address, allowed, problem="{value} does not take announcements")
-    demand_known(call, sent.announce, "announce")
 
 
 def _normalize_for_export(rota: Rota) -> Rota:
@@ -115,8 +114,10 @@ ROTAS = replace(
 def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
     """Raise InputError if a rota's contact does not exist or refers back to the rota. Raises StoreError."""
     demand_own_person(call, name, field)
-    demand_stored(call, (contact.KIND.name, name), field, name)
-    demand_no_cycle(call, (KIND.name, rota_id), f"contact:{name}", field)
+    call.references.resolve_id(contact.KIND.name, name, field)
+    check_forwarding(
+        call, (KIND.name, rota_id), [Reference(field, contact.KIND.name, name, Declaration(contact.KIND.name))]
+    )
 
 
 def rota_of(stored: Document) -> Rota:

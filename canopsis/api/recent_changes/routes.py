@@ -20,6 +20,7 @@ from canopsis.core.business_services import business_service
 from canopsis.core.entities.entity import business_service_entity, id_of
 from canopsis.core.notifications.messages.message_content import MAX_URL, is_web_url
 from canopsis.core.recent_changes import MAX_SUMMARY, REPORTING_DELAY, RecentChange, build_changes
+from canopsis.core.references.fields import BUSINESS_SERVICE, BusinessServiceId
 from canopsis.core.text import MAX_NAME, NAMES, name_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store import recent_changes, rules
@@ -41,7 +42,7 @@ class NewChange(msgspec.Struct, forbid_unknown_fields=True):
     summary: Annotated[str, text("What was changed, such as: Deployed shop 4.2.", limit=MAX_SUMMARY)]
     hosts: Annotated[list[str], Meta(description="The names of the changed hosts.", max_length=_MAX_HOSTS)] = []
     business_services: Annotated[
-        list[str], Meta(description="The ids of the changed business services.", max_length=_MAX_BUSINESS_SERVICES)
+        list[BusinessServiceId], Meta(description="The changed business services.", max_length=_MAX_BUSINESS_SERVICES)
     ] = []
     url: Annotated[str, text("A link to the pipeline, the commit or the ticket.", limit=MAX_URL)] = ""
     author: Annotated[str, text("Who made the change; by default, you.", limit=MAX_NAME)] = ""
@@ -137,7 +138,7 @@ def _read_targets(call: Call, new: NewChange) -> dict[str, str]:
     names |= find_business_services(call, new.business_services)
     for index, service_id in enumerate(new.business_services):
         if business_service_entity(service_id) not in names:
-            raise InputError.not_found(f"business_services[{index}]", service_id, "the id of a business service")
+            raise call.references.build_not_found(BUSINESS_SERVICE, service_id, f"business_services[{index}]")
     if not names:
         raise InputError.missing("hosts", new.hosts, "at least one host or business service")
     return names

@@ -14,6 +14,7 @@ from canopsis.core.entities.scope import Scope, covers
 from canopsis.core.entities.selection import Selection, Term
 from canopsis.core.facts import INFOS
 from canopsis.core.parameters import choice, flag, period, text
+from canopsis.core.references.fields import BUSINESS_SERVICE, TEAM, refers_to
 from canopsis.core.reports.report import ReportRequest
 from canopsis.core.reports.report_schedule import Format
 from canopsis.core.reports.report_settings import ReportSettings
@@ -31,9 +32,11 @@ WORKLOAD = "workload"
 
 class ReportQuery(msgspec.Struct, frozen=True):
     period: Annotated[str, period("in the zone of the report settings; default: last week")] = ""
-    team: Annotated[str, text("Only the alarms of this team.")] = ""
+    team: Annotated[str, text("Only the alarms of this team."), refers_to(TEAM)] = ""
     site: Annotated[str, text("Only the alarms of this site.")] = ""
-    business_service: Annotated[str, text("Only the alarms of this business service.")] = ""
+    business_service: Annotated[str, text("Only the alarms of this business service."), refers_to(BUSINESS_SERVICE)] = (
+        ""
+    )
 
 
 class ExportQuery(ReportQuery, frozen=True):

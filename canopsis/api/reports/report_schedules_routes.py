@@ -10,7 +10,6 @@ from flask import Response
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import demand_known
 from canopsis.api.reports.report import require_access
 from canopsis.api.rules.crud import crud_of
 from canopsis.core.reports.report_schedule import KIND, OUTBOX_PREFIX, ReportSchedule
@@ -30,7 +29,6 @@ def _allow(call: Call, sent: ReportSchedule | None, _found: Document | None) -> 
     if sent is not None:
         # Otherwise a schedule would mail its author what they may not read.
         require_access(call, people=sent.people)
-        demand_known(call, sent.to, "to")
 
 
 SCHEDULES = replace(crud_of(KIND), reading="admin", allow=_allow)

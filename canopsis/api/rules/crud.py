@@ -13,6 +13,8 @@ import msgspec
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup
+from canopsis.api.rules.references import check_item
+from canopsis.core.references.names import FORMER_NAMES
 from canopsis.core.rules.ambiguities import find_ambiguities, first_ambiguity
 from canopsis.core.rules.rule import MAX_SIZE, ConfigKind, ConfigObject, check_storable, document_of, parse
 from canopsis.core.rules.unknown_fields import find_field_warnings
@@ -22,6 +24,8 @@ from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page
+from canopsis.store.references.names import KINDS_OF_FACTS
+from canopsis.store.references.respelling import RespellingStore
 from canopsis.store.rules import OldAndNewRule, RuleQuery, RuleStore, without_metadata
 
 MAX_RULE_BYTES = MAX_SIZE
@@ -62,6 +66,10 @@ _READ_ONLY_FIELDS: tuple[Any, ...] = (
     ("ambiguous", _Ambiguous, ""),
     ("warnings", _Warnings, msgspec.field(default_factory=list)),
 )
+_FormerNames = Annotated[
+    list[str], msgspec.Meta(description="Earlier names, which references and labels can still use.")
+]
+_FORMER_NAMES: Any = (FORMER_NAMES, _FormerNames, msgspec.field(default_factory=list))
 
 
 class MaskedRuleStore(RuleStore[D]):
@@ -99,12 +107,13 @@ class MaskedRuleStore(RuleStore[D]):
 
 def crud_of(kind: ConfigKind[D], masked: MaskedRuleStore[D] | None = None) -> Crud[D, RuleQuery]:
     """Build the CRUD routes for one kind of rule. Rules are validated before they are stored."""
-    stored: RuleStore[D] = masked or RuleStore(kind.name)
+    stored: RuleStore[D] = masked or (RespellingStore if kind.name in KINDS_OF_FACTS else RuleStore)(kind.name)
+    read_only = (*_READ_ONLY_FIELDS, *([_FORMER_NAMES] if "name" in kind.struct.__struct_fields__ else []))
     crud = Crud(
         f"/{kind.path}",
         ItemLookup(kind.noun or kind.name, "rule_id", stored.get),
         kind.struct,
-        msgspec.defstruct(f"Shown{kind.struct.__name__}", _READ_ONLY_FIELDS, bases=(kind.struct,), kw_only=True),
+        msgspec.defstruct(f"Shown{kind.struct.__name__}", read_only, bases=(kind.struct,), kw_only=True),
         query=RuleQuery,
         listing=stored.listing,
         put=stored.put,
@@ -116,6 +125,8 @@ def crud_of(kind: ConfigKind[D], masked: MaskedRuleStore[D] | None = None) -> Cr
         warnings=lambda rule: find_field_warnings(kind, document_of(rule)),
         limit=MAX_RULE_BYTES,
         delete_all=stored.delete_all,
+        item_kind=kind.name,
+        check_links=partial(check_item, kind),
     )
     return crud if masked is None else replace(crud, masked=masked.shown, restored=masked.restored)
 

@@ -50,8 +50,9 @@ class DryRunRoute(Generic[R, A]):
 
     def attempt(self, call: Call) -> Response:
         """Run the rules that would be active if the submitted rules were saved."""
-        sent = call.body
-        given = {self.kind.name: _validate_rules(self.kind, sent.rules, "rules")}
+        sent, references = call.body, call.references
+        resolved = [references.resolve(self.kind.struct, rule) for rule in sent.rules]
+        given = {self.kind.name: _validate_rules(self.kind, resolved, "rules")}
         if "tables" in self.body.__struct_fields__:
             given[table.KIND.name] = _validate_rules(table.KIND, sent.tables, "tables")
         for name, stored in ({} if sent.alone else stored_rules(call, *given)).items():

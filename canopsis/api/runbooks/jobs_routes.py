@@ -15,12 +15,11 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.api.notifications.connection_check import ConnectionCheck, check_connection
-from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule, stored_rules
+from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule
 from canopsis.core.config_as_code.items import without_defaults
 from canopsis.core.rules.rule import parse
-from canopsis.core.runbooks import runbook
 from canopsis.core.runbooks.job import KIND, Job
-from canopsis.errors import InputError, InvalidRule, RequestError, bounded
+from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.executors.registry import EXECUTORS, executor_of
 from canopsis.store import rules
 from canopsis.store.mongo.operations import Document
@@ -64,21 +63,10 @@ def _without_default_settings(job: Job) -> Job:
     return structs.replace(job, settings=without_defaults(job.settings, executor_of(job.runner).settings))
 
 
-def _check_deletion(call: Call, sent: Job | None, stored: Document | None) -> None:
-    if sent is not None or stored is None:
-        return
-    runbooks = stored_rules(call, runbook.KIND.name)[runbook.KIND.name]
-    using = [runbook["id"] for runbook in runbooks if any(step.get("job") == stored["id"] for step in runbook["steps"])]
-    if using:
-        problem, advice = "{value} is still in use", f"First remove it from the runbook {bounded(', '.join(using))}"
-        raise InputError("id", stored["id"], "a job that no runbook uses", problem=problem, advice=advice)
-
-
 JOBS = replace(
     crud_of(KIND, MaskedRuleStore(KIND.name, _mask_secrets, _restore_secrets)),
     parse=_parse_job,
     normal=_without_default_settings,
-    allow=_check_deletion,
 )
 JOBS.declare(resource)
 

@@ -14,7 +14,6 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.read_only import without_read_only
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of, stored_rule
 from canopsis.api.runbooks.step_html import add_step_html
 from canopsis.core.runbooks import job
@@ -53,7 +52,6 @@ def _check_jobs(call: Call, sent: Runbook | None, _found: Document | None) -> No
         if not step.job:
             continue
         field = f"steps[{index}].job"
-        demand_stored(call, (job.KIND.name, step.job), field, step.job)
         if sent.automatic is not None and (stored_rule(call, job.KIND.name, step.job) or {}).get("approval"):
             problem = "{value} needs approval, so it cannot start by itself"
             raise InputError(field, step.job, "a job without approval, or remove automatic", problem=problem)

@@ -14,7 +14,6 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.connection_check import ConnectionCheck, try_connection
-from canopsis.api.notifications.references import demand_unused
 from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_storable_rule
 from canopsis.core.slack import KIND, MANIFEST, TOKEN_PREFIXES, SlackSettings
 from canopsis.errors import InputError
@@ -52,15 +51,9 @@ def _restore_tokens(sent: SlackSettings, before: Document) -> SlackSettings:
     return msgspec.structs.replace(sent, **tokens)
 
 
-def _demand_unused(call: Call, sent: SlackSettings | None, stored: Document | None) -> None:
-    if sent is None and stored is not None:
-        demand_unused(call, KIND.name, stored["id"])
-
-
 SETTINGS = replace(
     crud_of(KIND, MaskedRuleStore(KIND.name, _mask_tokens, _restore_tokens)),
     parse=_parse_settings,
-    allow=_demand_unused,
 )
 SETTINGS.declare(resource)
 

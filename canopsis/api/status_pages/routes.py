@@ -16,12 +16,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
-from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import MAX_RULE_BYTES, crud_of
 from canopsis.api.status_pages import public, sign_up, subscribers, updates
 from canopsis.api.status_pages.updates import NewIncidentUpdate
-from canopsis.core.business_services import business_service
-from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.rules.rule import parse
 from canopsis.core.status_pages.status_page import KIND, PREFIX, IncidentUpdate, StatusPage, check_logo_content, path_of
 from canopsis.errors import RequestError
@@ -42,14 +39,9 @@ class StatusPageLink(msgspec.Struct):
     path: str
 
 
-def _allow(call: Call, sent: StatusPage | None, stored: Document | None) -> None:
+def _allow(_call: Call, sent: StatusPage | None, stored: Document | None) -> None:
     if sent is not None and sent.logo and sent.logo != (stored or {}).get("logo"):
         check_logo_content(sent.logo)
-    for index, shown in enumerate(sent.services if sent is not None else ()):
-        named = business_service.KIND.name, shown.business_service
-        demand_stored(call, named, f"services[{index}].business_service", shown.business_service)
-    if sent is not None and sent.mail_server != mail_server.DEFAULT:
-        demand_stored(call, (mail_server.KIND.name, sent.mail_server), "mail_server", sent.mail_server)
 
 
 def _delete(db: Store, page_id: str, rev: int | None) -> bool:

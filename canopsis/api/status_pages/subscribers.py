@@ -13,6 +13,7 @@ from canopsis.api.http.body import object_in, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.responses import many, one, page_of, partial_success
+from canopsis.core.references.fields import BusinessServiceId
 from canopsis.core.status_pages.status_page import MAX_SERVICES, StatusPage
 from canopsis.core.status_pages.subscribers import MAX_SUBSCRIBERS, SignUp, Subscriber, parse_address, parse_services
 from canopsis.core.text import Language
@@ -30,7 +31,8 @@ class NewSubscriber(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     address: Annotated[str, text("A mail address. It gets updates without having to confirm.", 320)]
     services: Annotated[
-        list[str], Meta(description="The business services that it follows; empty: all.", max_length=MAX_SERVICES)
+        list[BusinessServiceId],
+        Meta(description="The business services that it follows; empty: all.", max_length=MAX_SERVICES),
     ] = msgspec.field(default_factory=list)
     language: Language = "en"
 

@@ -9,7 +9,9 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from canopsis.core import role
 from canopsis.core.config_as_code.differences import is_same
+from canopsis.core.references.documents import list_targets
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, Rule
 from canopsis.core.schedules.schedule import with_zone
@@ -18,12 +20,6 @@ from canopsis.errors import InputError
 
 VIEW = "view"
 DEFAULT_KIND = "event-filter"
-
-_REFERRING_KINDS = ("receiver", "contact", "rota", "team", "notification-settings", "report-schedule")
-"""The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
-
-MUTUALLY_REFERRING_KINDS = ("business-service", "contact", "rota", "team")
-"""Items of these kinds can refer to each other, so no write order always works: a contact may name a rota."""
 
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 
@@ -49,12 +45,23 @@ def kind_names() -> list[str]:
     return [*sorted(kinds(), key=_write_order), VIEW]
 
 
-def _write_order(kind: str) -> tuple[bool, int, str]:
-    return (
-        issubclass(kinds()[kind].struct, Rule),
-        _REFERRING_KINDS.index(kind) if kind in _REFERRING_KINDS else -1,
-        kind,
-    )
+def _write_order(kind: str) -> tuple[bool, int, list[str], str]:
+    # A kind needs more kinds than any that it refers to, unless they refer to each other.
+    needed = list_needed_kinds(kind) | {kind}
+    return issubclass(kinds()[kind].struct, Rule), len(needed), sorted(needed), kind
+
+
+@cache
+def list_needed_kinds(kind: str) -> frozenset[str]:
+    """Return the kinds that items of a kind can refer to, directly or not. That can include the kind itself."""
+    needed: set[str] = set()
+    unvisited = {kind} & kinds().keys()
+    while unvisited:
+        struct: type = kinds()[unvisited.pop()].struct
+        targets = (list_targets(struct) & kinds().keys()) - needed
+        needed |= targets
+        unvisited |= targets
+    return frozenset(needed)
 
 
 def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
@@ -67,8 +74,11 @@ def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
     kind = document.get("kind", default)
     if kind != VIEW and not (isinstance(kind, str) and kind in kinds()):
         raise InputError.unknown(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
-    # A null field counts as omitted.
-    given = {name: value for name, value in document.items() if value is not None}
+    # A null field counts as omitted. A scope whose last line was deleted is null too, and must not cover everything.
+    emptied: dict[str, list[str]] = {
+        name: [] for name in role.SCOPE_FIELDS if kind == role.KIND.name and name in document
+    }
+    given = emptied | {name: value for name, value in document.items() if value is not None}
     ignored = {"kind", *SERVER_FIELDS, *(kinds()[kind].computed if kind != VIEW else ())}
     return Item(kind, {name: value for name, value in given.items() if name not in ignored})
 

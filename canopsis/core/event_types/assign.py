@@ -9,12 +9,13 @@ from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_ma
 from canopsis.core.event_types.declaration import EventType, Field, never
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
+from canopsis.core.references.fields import PersonId
 
 
 class Assign(Action, tag="assign"):
     """Assigns the entity's open alarm to a person or a team."""
 
-    assignee: str = ""
+    assignee: PersonId = ""
 
 
 class Unassign(Action, tag="unassign"):

@@ -54,7 +54,7 @@ class MaintenanceWindow(Rule, kw_only=True):
     pattern: Annotated[
         dict[str, Any],
         Meta(title="Conditions", description="Also covers whatever meets all these conditions."),
-        refers_to(PATTERN),
+        refers_to(PATTERN, unless="matchers"),
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None

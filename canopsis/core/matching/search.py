@@ -64,6 +64,21 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
         yield TEXT_PARAMETER, " ".join(filter(None, rest))
 
 
+def replace_values(text: str, replace: Callable[[str, str], str]) -> str:
+    """Return a search in which each ``NAME:VALUE`` has the value ``replace(name, value)``. An empty one removes it."""
+
+    def replace_term(match: re.Match[str]) -> str:
+        sign, _, name, quoted, plain = match.groups()
+        value = plain if quoted is None else quoted
+        new = replace(name, value) if name else value
+        if new == value:
+            return match[0]
+        return f"{sign}{name}:{_quote(new)}" if new else ""
+
+    replaced = _TOKEN.sub(replace_term, text)
+    return text if replaced == text else replaced.strip()
+
+
 def split_tag_terms(text: str) -> tuple[str, dict[str, list[str]]]:
     """Take the terms that may also be tags, such as ``team:blue``, out of ``text``.
 

@@ -24,7 +24,7 @@ from canopsis.core.notifications.recipients.directory import alarm_roles
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.write_back import NOTIFIER_PREFIX, WRITE_BACK, wants_acknowledgement
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
-from canopsis.core.references.fields import NOTIFIER_SETTINGS, Recipient, refers_to
+from canopsis.core.references.fields import NOTIFIER, Recipient, refers_to
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
@@ -83,10 +83,12 @@ class NotificationRule(Rule, kw_only=True):
     escalate: Annotated[
         list[Escalation], msgspec.Meta(description="Who is notified next if nobody acknowledges.", max_length=20)
     ] = msgspec.field(default_factory=list)
-    notifier: Annotated[str, msgspec.Meta(description="Instead of to: sends each change immediately.")] = ""
-    settings: Annotated[
-        dict[str, Any], msgspec.Meta(description="The settings of the notifier."), refers_to(NOTIFIER_SETTINGS)
-    ] = msgspec.field(default_factory=dict)
+    notifier: Annotated[
+        str, msgspec.Meta(description="Instead of to: sends each change immediately."), refers_to(NOTIFIER)
+    ] = ""
+    settings: Annotated[dict[str, Any], msgspec.Meta(description="The settings of the notifier.")] = msgspec.field(
+        default_factory=dict
+    )
     subject: Annotated[str, msgspec.Meta(description="The subject, a template of one line.")] = SUBJECT
     body: Annotated[
         str | None, msgspec.Meta(description="The text, a template such as {{ output }}; empty: the usual text.")

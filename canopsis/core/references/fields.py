@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any, NamedTuple
 
 from msgspec import Meta
 
@@ -10,6 +10,9 @@ SCHEMA_KEY = "x-ref"
 
 CONTACT, ROTA, TEAM, RECEIVER, MAIL_SERVER = "contact", "rota", "team", "receiver", "mail-server"
 ROLE, RIGHT, BUSINESS_SERVICE = "role", "right", "business-service"
+
+REPLACEABLE_KINDS = (CONTACT, ROTA, TEAM, RECEIVER, ROLE, BUSINESS_SERVICE)
+"""Another item of the same kind can take over the uses of one of these."""
 
 PERSON = "person"
 """The owner or assignee of an alarm: a contact, a team or a login. It may also be somebody unknown to Canopsis."""
@@ -26,19 +29,31 @@ SEARCH = "search"
 FIELD_VALUE = "field-value"
 """A value for the event field that the sibling ``field`` names."""
 
-NOTIFIER_SETTINGS = "notifier-settings"
-"""The settings of the sibling ``notifier``, which can rely on a mail server or on the Slack app."""
+NOTIFIER = "notifier"
+"""A kind of notifier. With its sibling ``settings``, it can rely on a mail server or on the Slack app."""
 
 
-def refers_to(target: str, *, forwards_pages: bool = True, needs_mail_server: bool = True) -> Meta:
-    """Declare that a field names an item of the kind ``target``, or has one of the shapes above.
+class Declaration(NamedTuple):
+    """What a field refers to.
 
-    Args:
+    Attributes:
+        target: A kind of item, or one of the shapes above.
         forwards_pages: False if a page for the item does not go on to the target, so that they cannot form a cycle.
         needs_mail_server: False if a mail address may be saved before the mail server is.
+        selects: The field selects by a team, and does not give that team to anything.
+        unless: A sibling field. If that is set, the value is another tool's and refers to nothing here.
     """
-    options = {"forwards_pages": forwards_pages, "needs_mail_server": needs_mail_server}
-    return Meta(extra_json_schema={SCHEMA_KEY: target}, extra={SCHEMA_KEY: options})
+
+    target: str
+    forwards_pages: bool = True
+    needs_mail_server: bool = True
+    selects: bool = False
+    unless: str = ""
+
+
+def refers_to(target: str, **options: Any) -> Meta:  # noqa: ANN401 - the fields of Declaration
+    """Return the annotation that declares what a field refers to. See ``Declaration``."""
+    return Meta(extra_json_schema={SCHEMA_KEY: target}, extra={SCHEMA_KEY: Declaration(target, **options)})
 
 
 ContactId = Annotated[str, refers_to(CONTACT)]

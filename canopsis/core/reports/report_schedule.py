@@ -9,7 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import ADDRESS, MAX_ADDRESSES
-from canopsis.core.references.fields import BusinessServiceId, Recipient, TeamId
+from canopsis.core.references.fields import TEAM, BusinessServiceId, Recipient, refers_to
 from canopsis.core.reports.subjects import Subject
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.periods import CalendarPeriod
@@ -30,7 +30,9 @@ class ReportSchedule(ConfigObject, kw_only=True):
         list[Recipient], Meta(description="Mail addresses, one per line.", min_length=1, max_length=MAX_ADDRESSES)
     ]
     every: Annotated[Literal["week", "month"], Meta(description="A week ends on Sunday.")] = "week"
-    team: Annotated[TeamId, Meta(description="Only the alarms of this team.", max_length=MAX_NAME)] = ""
+    team: Annotated[
+        str, Meta(description="Only the alarms of this team.", max_length=MAX_NAME), refers_to(TEAM, selects=True)
+    ] = ""
     site: Annotated[str, Meta(description="Only the alarms of this site.", max_length=MAX_NAME)] = ""
     business_service: Annotated[
         BusinessServiceId, Meta(description="Only the alarms of this business service.", max_length=MAX_NAME)

@@ -29,7 +29,7 @@ MAX_INTEGER = (1 << 63) - 1
 
 SERVER_FIELDS = (
     *("rev", "author", "created", "updated", "counts", "unusable", "ambiguous", "warnings"),
-    *("last_call", "overdue", "active", "next"),
+    *("last_call", "overdue", "active", "next", "former_names"),
 )
 """The fields that the store and the API add to a rule document. Users do not set them."""
 
@@ -188,7 +188,7 @@ def with_zone_offsets(period: Mapping[str, Any], zone: str, *, recurs: bool) -> 
     return {**period, **times}
 
 
-def document_of(rule: ConfigObject) -> dict[str, Any]:
+def document_of(rule: msgspec.Struct) -> dict[str, Any]:
     """Convert a rule to the dict that is stored and shown. This is the inverse of ``parse``."""
     # MongoDB returns a large integer as a subclass of int, which msgspec does not encode.
     document: dict[str, Any] = msgspec.to_builtins(rule, builtin_types=(datetime,), enc_hook=int)

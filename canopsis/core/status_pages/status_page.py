@@ -180,7 +180,7 @@ KIND: ConfigKind[StatusPage] = ConfigKind("status-page", StatusPage, noun="statu
 class AffectedService(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A business service that an incident affects."""
 
-    business_service: Annotated[str, Meta(description="The id of a business service on the page.", max_length=64)]
+    business_service: Annotated[BusinessServiceId, Meta(description="A business service on the page.", max_length=64)]
     state: Annotated[
         ReportedState, Meta(description="Shown until the incident is resolved, unless the measured state is worse.")
     ] = "outage"

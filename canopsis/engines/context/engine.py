@@ -24,6 +24,7 @@ from canopsis.engines.context import new_services
 from canopsis.engines.context.downtimes import Downtimes
 from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
 from canopsis.engines.context.last_seen import LastSeenRecorder, group_by_source
+from canopsis.engines.context.names import resolve_names
 from canopsis.engines.context.timers import EntityTimers
 from canopsis.engines.context.watchdog_alerts import WatchdogAlerts
 from canopsis.engines.context.writes import EntityWrites
@@ -33,6 +34,7 @@ from canopsis.store import change_feed, entities
 from canopsis.store.entities import timers as entity_timers
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document
+from canopsis.store.references import LiveNames
 
 DISABLED, DELETED = "the entity is disabled", "the entity was deleted"
 
@@ -56,6 +58,7 @@ class ContextEngine(Engine):
         self._partitions = partitions
         self._seen: set[Seen] = set()
         self._entities = KnownEntities(partitions)
+        self._names = LiveNames()
         self._last_seen = LastSeenRecorder()
         self._watchdog_alerts = WatchdogAlerts()
         self._silence_rules = LiveRules(silence_rule.KIND)
@@ -65,7 +68,9 @@ class ContextEngine(Engine):
         """Attach entity metadata to the events, and drop the events of disabled entities. Raises StoreError."""
         if max(len(self._seen), len(self._entities.facts)) >= MAX_CACHED_ENTITIES:
             self.forget(None)
-        events, now = batch.events, ctx.now
+        events, now, names = batch.events, ctx.now, self._names.current(ctx)
+        self._entities.use_names(names)
+        resolve_names(events, names)
         effects, writes = Effects(), EntityWrites(now)
         from_sources = [
             event for event in events if type(event) in _SIGNS_OF_LIFE and event.author != SOURCE_ALARM_AUTHOR

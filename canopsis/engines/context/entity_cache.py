@@ -12,6 +12,8 @@ from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, E
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.events.event import Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, host_of, inherit_from_host
+from canopsis.core.references.fields import PERSON
+from canopsis.core.references.names import Names
 from canopsis.runtime.contract import Context
 from canopsis.store import entities
 from canopsis.store.mongo.operations import Document
@@ -36,12 +38,20 @@ class KnownEntities:
 
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
+        self._names: Names | None = None
         self.facts: dict[str, KnownEntity] = {}
         self.own: dict[str, KnownEntity] = {}
         self.pinned: dict[str, frozenset[str]] = {}
         self.watched: dict[str, tuple[tuple[str, float], ...]] = {}
         self._pins: dict[frozenset[str], frozenset[str]] = {}
         self._own_watch: dict[str, tuple[tuple[str, float], ...]] = {}
+
+    def use_names(self, names: Names | None) -> bool:
+        """Resolve teams and owners with these names. Return whether they are new, which empties the cache."""
+        is_new, self._names = names is not self._names, names
+        if is_new:
+            self.forget(None)
+        return is_new
 
     def recall(self, events: Iterable[Event], ctx: Context) -> None:
         """Load the events' entities that are not cached or are stale. Raises StoreError."""
@@ -80,6 +90,9 @@ class KnownEntities:
 
     def _cache_document(self, name: str, document: Document | None) -> None:
         own = entities.own_facts(document)
+        if self._names is not None and (own.team or own.owner):
+            team, owner = self._names.resolve_team(own.team), self._names.resolve(PERSON, own.owner)
+            own = msgspec.structs.replace(own, team=team, owner=owner)
         if own is UNKNOWN:
             self.own.pop(name, None)
         elif self.own.get(name) != own:

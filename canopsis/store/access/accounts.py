@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Annotated
 
 from canopsis.core.parameters import flag, text, words
+from canopsis.core.references.fields import ROLE, refers_to
 from canopsis.core.subject import entity_label
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User, revision
@@ -24,7 +25,7 @@ class UserQuery(Query, frozen=True):
 
     LIST = _LIST
 
-    role: Annotated[str | None, text("Only users with this role.", 64)] = None
+    role: Annotated[str | None, text("Only users with this role.", 64), refers_to(ROLE)] = None
     source: Annotated[str | None, text("Only users of this login provider, such as `local`.", 64)] = None
     enabled: Annotated[bool | None, flag("Only users who are, or are not, enabled.")] = None
     search: Annotated[str, words("Words to find in the name, the full name or the mail address.")] = ""

@@ -20,6 +20,7 @@ from pymongo.errors import DuplicateKeyError
 
 from canopsis.base.ids import new_id
 from canopsis.core.parameters import INVISIBLE_CHARACTERS
+from canopsis.core.references.fields import RoleId
 from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
@@ -78,7 +79,7 @@ class AuthKey(msgspec.Struct, frozen=True):
 
     id: str
     sha256: str
-    role: str | None = None
+    role: RoleId | None = None
     until: float | None = None
     created: float | None = None
     state_scale: str | None = None
@@ -97,7 +98,7 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
     """
 
     name: str = msgspec.field(name="_id")
-    roles: list[str] = msgspec.field(default_factory=list)
+    roles: list[RoleId] = msgspec.field(default_factory=list)
     password: str = ""
     authkeys: list[AuthKey] = msgspec.field(default_factory=list)
     enabled: bool = True

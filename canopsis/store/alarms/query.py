@@ -15,6 +15,7 @@ from canopsis.core.matching.pattern import Matcher
 from canopsis.core.matching.search import any_of, like, name_pattern
 from canopsis.core.notifications.why.state_names import STATE_NAMES
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
+from canopsis.core.references.fields import BUSINESS_SERVICE, PERSON, refers_to
 from canopsis.errors import InputError
 from canopsis.store.alarms import folding
 from canopsis.store.alarms.collection import (
@@ -73,11 +74,15 @@ class AlarmQuery(SubjectQuery, frozen=True):
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
     assigned: Annotated[bool | None, flag("Only alarms that are, or are not, assigned.")] = None
-    assignee: Annotated[Sequence[str], texts("Only alarms of this assignee; repeat it for any of several.")] = ()
+    assignee: Annotated[
+        Sequence[str], texts("Only alarms of this assignee; repeat it for any of several."), refers_to(PERSON)
+    ] = ()
     unhandled: Annotated[bool | None, flag("Only alarms that are, or are not, unhandled.")] = None
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
-    business_service: Annotated[str | None, text("Only alarms of the members of this business service.", 64)] = None
+    business_service: Annotated[
+        str | None, text("Only alarms of the members of this business service.", 64), refers_to(BUSINESS_SERVICE)
+    ] = None
     pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
     unnotified: Annotated[bool | None, flag("Only alarms of which nobody was notified, or only the others.")] = None
     problem_state: Annotated[

@@ -9,6 +9,7 @@ from typing import Annotated
 from canopsis.core.business_services.business_service import KIND
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.parameters import flag, text, texts, words
+from canopsis.core.references.fields import TEAM, refers_to
 from canopsis.store import rules
 from canopsis.store.business_services import states
 from canopsis.store.mongo.client import Store, store_errors
@@ -25,7 +26,7 @@ class BusinessServiceQuery(Query, frozen=True):
 
     id: Annotated[Sequence[str], texts("Only this one; repeat it for several.")] = ()
     problems: Annotated[bool | None, flag("Only those that are not OK, or only the others.")] = None
-    team: Annotated[str | None, text("Only those of this team.")] = None
+    team: Annotated[str | None, text("Only those of this team."), refers_to(TEAM)] = None
     search: Annotated[str, words("Words to find in the id, the name or the description.")] = ""
 
 

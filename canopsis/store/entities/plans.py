@@ -206,7 +206,11 @@ def _create_missing_hosts(db: Store, plan: Plan, needed: Mapping[str, str]) -> I
     unlisted = needed.keys() - plan.places.keys()
     for host in sorted(unlisted - _parents_of(db, unlisted).keys()):
         child = needed[host]
-        if host != host_of(child):
+        if host != host_of(child) and "," in _name(host):
+            problem = "{value} is one name with a comma, and there is no such host"
+            advice = "Give each parent on its own line, or as its own item of the list"
+            plan.refuse_at(child, InputError("parents", _name(host), "a list of hosts", problem=problem, advice=advice))
+        elif host != host_of(child):
             plan.warn(f"{plan.places[child]}: the parent {_name(host)} is unknown, so it is created")
         yield Edit(host, "ensure")
 

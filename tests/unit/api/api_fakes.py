@@ -24,7 +24,7 @@ from canopsis.api.reference import openapi
 from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
-from canopsis.core.role import BUILT_IN_ROLES, Role
+from canopsis.core.role import BUILT_IN_ROLES, RESERVED_ROLES, Role
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import (
     alarms,
@@ -54,6 +54,8 @@ from canopsis.store.metrics import Series
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page, SizeCheck
 from canopsis.store.notifications import failures
+from canopsis.store.references import read_items
+from canopsis.store.references.dangling import find_dangling
 
 NOW = 1_750_000_000.0
 ROLES = BUILT_IN_ROLES
@@ -148,6 +150,8 @@ class FakeDatabase:
             source_health.save: lambda _counts: None,
             alarms.count_unnotified: list,
             inactive_contacts.find_in_use: lambda _now: [],
+            find_dangling: lambda _now, _rights: [],
+            read_items: self._names,
             fallback.is_lacking: lambda _now: False,
             failures.find_failing: lambda _now: [],
             dead_letters.listing: page,
@@ -216,6 +220,9 @@ class FakeDatabase:
     def calls_of(self, function: Callable[..., Any]) -> list[tuple[Any, ...]]:
         """Return the arguments of each call of a function of the store."""
         return [args for asked, *args in self.asked if asked is function]
+
+    def _names(self, kind: str) -> Document:
+        return {name: {} for name in (*RESERVED_ROLES, *self.roles)} if kind == "role" else {}
 
     def _letter(self, letter_id: str, weigh: SizeCheck) -> Document | None:
         weigh(self.size)

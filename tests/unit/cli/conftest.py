@@ -15,6 +15,7 @@ from canopsis.store.access import accounts, audit, users
 from canopsis.store.access.audit import AuditEntry
 from canopsis.store.access.users import User
 from canopsis.store.mongo import client
+from canopsis.store.references.names import BUILT_IN_ITEMS
 from tests.support.ops_scratch import make_prefix
 from tests.unit.cli.cli_fakes import Asked, FakeApi
 
@@ -93,4 +94,5 @@ def database(prefix, trail, monkeypatch):
     monkeypatch.setattr(accounts, "get", lambda _db, _name: None)
     monkeypatch.setattr(inactive_contacts, "find_in_use", lambda _db, _now: [])
     monkeypatch.setattr(rules, "read_if_changed", lambda *_kinds: None)
+    monkeypatch.setattr("canopsis.cli.accounts.read_items", lambda _db, kind: BUILT_IN_ITEMS[kind])
     return kept

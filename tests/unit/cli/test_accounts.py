@@ -220,7 +220,7 @@ class TestKey:
         ("argv", "refusal"),
         [
             (["bob", "--for", "soon"], "--for: 'soon' is not valid. Use a time from 1m"),
-            (["bob", "--role", "king"], "--role: 'king' is not valid. Use one of: reader, operator, admin"),
+            (["bob", "--role", "king"], "--role: there is no role king. Choose admin, operator, reader"),
             (["bob", "--state-scale", "mine"], "state_scale: 'mine' is not valid. Use nagios, severity, canopsis4"),
             (["eve"], "NAME: there is no user 'eve'. Choose an existing one: bob"),
         ],

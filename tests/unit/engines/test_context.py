@@ -54,10 +54,11 @@ def test_new_entities_are_written_with_their_parents():
 def test_cached_entity_is_not_read_or_written_again():
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     engine.process(Batch([disk()]), ctx)
+    ctx.reads.clear()
     again = engine.process(Batch([disk(), disk()]), ctx)
     assert again.write == {}
     assert len(again.forward) == 2
-    assert len(ctx.reads) == 1
+    assert ctx.reads == []
 
 
 def test_stored_entities_are_not_written():
@@ -153,7 +154,7 @@ def test_entity_facts_are_forwarded_in_the_envelope():
     known = KnownEntity({"app.name": "shop"}, enabled=False, impact=7)
     for _ in range(2):
         assert engine.process(Batch([one, event("db")]), ctx).envelope.entities == {one.entity_id: known}
-    assert len(ctx.reads) == 1
+    assert [read[0] for read in ctx.reads].count("known_entities") == 1
     ctx.entities = {}
     engine.forget(frozenset(range(PARTITIONS)))
     assert engine.process(Batch([one]), ctx).envelope.entities == {}

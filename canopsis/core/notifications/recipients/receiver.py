@@ -9,7 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.contact import Contact
-from canopsis.core.references.fields import NOTIFIER_SETTINGS, refers_to
+from canopsis.core.references.fields import NOTIFIER, refers_to
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 DEFAULT_PER_MINUTE = 10
@@ -38,10 +38,10 @@ NO_PHONE_NUMBER = "This receiver has no number. Use it in a contact that has a p
 class Receiver(ConfigObject, kw_only=True):
     """A notification target with a rate limit. Its notifier defines which ``settings`` are allowed."""
 
-    notifier: Annotated[str, Meta(description="How the message is sent.")]
-    settings: Annotated[
-        dict[str, Any], Meta(description="The settings of the notifier."), refers_to(NOTIFIER_SETTINGS)
-    ] = msgspec.field(default_factory=dict)
+    notifier: Annotated[str, Meta(description="How the message is sent."), refers_to(NOTIFIER)]
+    settings: Annotated[dict[str, Any], Meta(description="The settings of the notifier.")] = msgspec.field(
+        default_factory=dict
+    )
     per_minute: Annotated[
         int,
         Meta(

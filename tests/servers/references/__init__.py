@@ -1,0 +1,1 @@
+"""Tests of names and references, through the API and the engines."""
