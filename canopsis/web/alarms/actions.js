@@ -1,7 +1,7 @@
 /** Actions on alarms. The API describes them and their parameters. */
-import { get, getOne, post, Problem } from "../base/api.js";
+import { getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
-import { may, me } from "../base/me.js";
+import { may } from "../base/me.js";
 import { route } from "../base/route.js";
 import { Store } from "../base/store.js";
 import { number, t, title } from "../base/text.js";
@@ -20,7 +20,6 @@ import { makeTicket } from "./ticket.js";
 
 const ONE = "/api/v1/alarms/{alarm_id}";
 const MANY = "/api/v1/alarms/actions";
-const CONTACTS = "/api/v1/contacts";
 const PAUSES = [60, 120, 250, 500];
 const NAMED = 5;
 /** For how long alarms are put off, in seconds. */
@@ -100,7 +99,6 @@ export async function act(action, rows, asks = false) {
   if (keepIfWorse) properties.keep_if_worse = { ...keepIfWorse, title: t("Even if it gets worse") };
   if (isAck && asks) properties.duration = { type: "number", enum: SPANS, title: t("Expires after") };
   if (others.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
-  if (own.assignee) properties.assignee = { ...own.assignee, suggested: assignees };
   const send = (/** @type {Record<string, any>} */ parameters) => begin(action, rows, parameters);
   if (!asks && Object.keys(properties).every((name) => OPTIONAL.includes(name)) && !action.operation.body?.required?.length) {
     await send({}).catch(complain);
@@ -146,12 +144,6 @@ const takesFollowers = (action, rows) => isFolded(route.value) && rows.some(lead
 function coveredBy(action, rows) {
   const causes = new Map(takesFollowers(action, rows) ? rows.filter(leads).map((row) => [row._id, row.followers.alarms]) : []);
   return rows.filter((row) => !causes.has(causeOf(row))).length + [...causes.values()].reduce((sum, each) => sum + each, 0);
-}
-
-/** Returns the names that an alarm is likely to be assigned to: the reader, and the contacts if they may see those. */
-async function assignees() {
-  const contacts = may(operation("GET", CONTACTS)) ? (await get(CONTACTS, { limit: 1000 })).data : [];
-  return [...new Set([me.value?.name, ...contacts.map((/** @type {any} */ each) => each.id)])];
 }
 
 /**

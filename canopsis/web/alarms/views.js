@@ -7,7 +7,7 @@ import { prefer, prefs } from "../base/prefs.js";
 import { filterOf, route, show } from "../base/route.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";
-import { ask } from "../forms/ask.js";
+import { ask, confirm } from "../forms/ask.js";
 import { download } from "../ui/copy.js";
 import { readTextFiles } from "../ui/encoding.js";
 import { Menu } from "../ui/menu.js";
@@ -114,6 +114,10 @@ async function remove(view) {
   await load();
 }
 
+/** @param {View} view */
+const askToRemove = (view) =>
+  view.shared ? confirm(t("Delete {id}?", { id: view.title }), () => remove(view), { text: t("This view is shared. Everybody loses it.") }) : remove(view).catch(complain);
+
 const askName = () => {
   const shared = { type: "boolean", default: false, description: t("Visible to everyone.") };
   const start = { type: "array", items: { type: "string" }, description: t("Roles that start with this view, one per line. The view must be shared.") };
@@ -145,7 +149,7 @@ export function Views() {
   const now = found.find((each) => isShown(each, state));
   return html`<${Menu} label=${now?.title ?? t("Views")}>
     ${found.map((each, place) => html`<div class="line"><button aria-current=${each === now} onClick=${() => show(stateOf(each))}>${each.title}</button>
-      ${place >= own && isOwn(each) && html`<button class="quiet" aria-label=${t("Delete {title}", { title: each.title })} onClick=${() => remove(each).catch(complain)}>✕</button>`}</div>`)}
+      ${place >= own && isOwn(each) && html`<button class="quiet" aria-label=${t("Delete {title}", { title: each.title })} onClick=${() => askToRemove(each)}>✕</button>`}</div>`)}
     <hr /><button onClick=${askName}>${t("Save this view")}</button>
     ${found.some(isOwn) && html`<button onClick=${exportAll}>${t("Export my views")}</button>`}
     <label class="file">${t("Import views")}<input class="hidden" type="file" accept=".json" onChange=${(/** @type {any} */ event) => importAll(event).catch(complain)} /></label>

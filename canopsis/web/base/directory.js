@@ -6,7 +6,7 @@ import { Store, useStore } from "./store.js";
 import { t } from "./text.js";
 
 /** @typedef {Record<string, any>} Item */
-/** @typedef {{contacts: Item[], rotas: Item[], teams: Item[], receivers: Item[], users: Item[]}} Directory */
+/** @typedef {{contacts: Item[], rotas: Item[], teams: Item[], receivers: Item[], users: Item[]} & Record<string, Item[]>} Directory */
 
 export const PEOPLE = "/api/v1/on-call-people";
 
@@ -17,17 +17,20 @@ export const directory = new Store(NOT_LOADED);
 // The next user of this tab may have other rights.
 me.watch(() => directory.set(NOT_LOADED));
 
+/** The lists to load. Those that few screens need are added on first use. */
+const lists = new Set(Object.keys(NOT_LOADED));
+
 /** @type {Promise<Directory> | null} */
 let loading = null;
 
 /** Reads the directory again. Callers that ask at the same time share the requests. */
 export function loadDirectory() {
   const read = async () => {
-    const kinds = Object.keys(directory.value);
+    const kinds = [...lists];
     // A user with a team's scope cannot read contacts, but gets the names of the team.
     const pathOf = (/** @type {string} */ kind) => (kind === "contacts" && !mayRead("/api/v1/contacts") ? PEOPLE : `/api/v1/${kind}`);
-    const lists = await Promise.all(kinds.map((kind) => optionalItems(pathOf(kind))));
-    directory.set(/** @type {Directory} */ (Object.fromEntries(kinds.map((kind, index) => [kind, lists[index]]))));
+    const items = await Promise.all(kinds.map((kind) => optionalItems(pathOf(kind))));
+    directory.set(/** @type {Directory} */ (Object.fromEntries(kinds.map((kind, index) => [kind, items[index]]))));
     return directory.value;
   };
   loading ??= read().finally(() => {
@@ -46,6 +49,15 @@ export function useDirectory() {
 function getDirectory() {
   if (directory.value === NOT_LOADED) loadDirectory();
   return directory.value;
+}
+
+/** @param {string} list such as `roles` @returns {Item[]} its items, or none until they have arrived */
+export function itemsOf(list) {
+  if (list && !lists.has(list)) {
+    lists.add(list);
+    void Promise.resolve(loading).then(loadDirectory);
+  }
+  return getDirectory()[list] ?? [];
 }
 
 export const hasLoadedNames = () => getDirectory() !== NOT_LOADED;
@@ -145,14 +157,37 @@ export function addressInWords(address) {
 /** @param {string[]} addresses */
 export const recipientsInWords = (addresses) => addresses.map(addressInWords).join(", ");
 
-/** @type {Record<string, {screen: string, text: (id: string) => string}>} */
-export const DEPENDENT_KINDS = {
-  rota: { screen: "on-call", text: (id) => t("rota {id}", { id: rotaName(id) }) },
-  team: { screen: "teams", text: (id) => t("team {id}", { id: teamName(id) }) },
-  contact: { screen: "contacts", text: (id) => t("contact {id}", { id: contactName(id) }) },
-  "notification-rule": { screen: "notification-rules", text: (id) => t("notification rule {id}", { id }) },
-  "notification-settings": { screen: "notification-settings", text: () => t("the fallback") },
-};
+/** @param {string} screen @param {string} label with `{id}` for the item's name */
+const itemKind = (screen, label) => ({ screen, text: (/** @type {string} */ name) => t(label, { id: name }) });
+
+const KIND_LABELS = [
+  { kind: "rota", screen: "on-call", label: "rota {id}" },
+  { kind: "absence", screen: "on-call", label: "the absence of {id}" },
+  { kind: "team", screen: "teams", label: "team {id}" },
+  { kind: "contact", screen: "contacts", label: "contact {id}" },
+  { kind: "user", screen: "users", label: "user {id}" },
+  { kind: "role", screen: "roles", label: "role {id}" },
+  { kind: "notification-rule", screen: "notification-rules", label: "notification rule {id}" },
+  { kind: "notification-settings", screen: "notification-settings", label: "the fallback" },
+  { kind: "report-schedule", screen: "report-schedules", label: "report by mail {id}" },
+  { kind: "business-service", screen: "business-services", label: "business service {id}" },
+  { kind: "computed-metric", screen: "computed-metrics", label: "computed metric {id}" },
+  { kind: "status-page", screen: "status-pages", label: "status page {id}" },
+  { kind: "maintenance-window", screen: "maintenance", label: "maintenance window {id}" },
+  { kind: "heartbeat", screen: "heartbeats", label: "heartbeat {id}" },
+  { kind: "runbook", screen: "runbooks", label: "runbook {id}" },
+  { kind: "view", screen: "alarms", label: "view {id}" },
+  { kind: "hosts", screen: "entities", label: "hosts {id}" },
+  { kind: "alerts", screen: "alarms", label: "alerts labelled {id}" },
+  ...["event-filter", "grouping-rule", "delay-rule", "flapping-rule", "silence-rule"].map((kind) => ({
+    kind,
+    screen: `${kind}s`,
+    label: "rule {id}",
+  })),
+];
+
+/** The screen and the wording of each kind of item that can name another. */
+export const ITEM_KINDS = Object.fromEntries(KIND_LABELS.map(({ kind, screen, label }) => [kind, itemKind(screen, label)]));
 
 /**
  * Returns the schema of a field that chooses one of the people who can be notified.

@@ -8,7 +8,7 @@ import { may } from "../base/me.js";
 import { change, follow, link } from "../base/route.js";
 import { exact, t } from "../base/text.js";
 import { localTime } from "../base/zones.js";
-import { confirm } from "../forms/ask.js";
+import { askToDelete } from "../lists/removal.js";
 import { mayPlan, plan } from "../maintenance/form.js";
 import { complain } from "../ui/toast.js";
 import { askForChange } from "./editor.js";
@@ -50,11 +50,11 @@ export function Details({ id, at, changed }) {
 /** @param {{service: Service, etag: string, changed: () => void}} props */
 function Buttons({ service, etag, changed }) {
   const remove = () =>
-    confirm(t("Delete {name}? Its past SLA figures stay.", { name: service.name || service.id }), async () => {
+    askToDelete(BUSINESS_SERVICES, service, async () => {
       await call("DELETE", pathOf(service.id));
       change({ item: "" });
       changed();
-    });
+    }).catch(complain);
   const maintain = () => plan(dayNamed(), changed, { business_services: [service.id], with_members: true }).catch(complain);
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
     ${mayEdit() && html`<button onClick=${() => askForChange(service, etag, changed).catch(complain)}>${t("Edit")}</button>`}

@@ -55,7 +55,7 @@ export async function entityNames() {
 }
 
 /** @param {Values[]} services */
-export function businessServiceChoice(services) {
+function businessServiceChoice(services) {
   const labels = new Map(services.map(({ id, name }) => [id, name || id]));
   return { enum: [...labels.keys()], "x-labels": labels, description: "", default: undefined };
 }

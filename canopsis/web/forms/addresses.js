@@ -1,9 +1,10 @@
-/** Chooses recipients or contacts from lists. The value has one entry on each line. */
+/** Chooses several recipients, people or other items from lists. The value has one entry on each line. */
 import { post } from "../base/api.js";
-import { addressInWords, contactName, loadDirectory, useDirectory } from "../base/directory.js";
+import { addressInWords, loadDirectory, useDirectory } from "../base/directory.js";
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { may } from "../base/me.js";
+import { choicesOf, labelOf as nameOf } from "../base/references.js";
 import { t } from "../base/text.js";
 import { capitalised } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
@@ -37,10 +38,10 @@ const recipientGroups = (directory, fixed) => [
 ];
 
 /**
- * @param {{input: Record<string, any>, change: (given: string) => void, mode: true | "fixed" | "contacts" | "turns"}} props
- *   `fixed` leaves out the addresses that depend on the alarm. `contacts` and `turns` choose ids of contacts; `turns` are ordered and may repeat.
+ * @param {{input: Record<string, any>, change: (given: string) => void, target: string, mode?: true | "fixed" | "turns"}} props
+ *   `fixed` leaves out the addresses that depend on the alarm. `turns` are people who are ordered and may repeat.
  */
-export function Addresses({ input, change, mode }) {
+export function Addresses({ input, change, target, mode }) {
   const directory = useDirectory();
   // Text that is still being typed is the last line of the value, so that saving does not lose it.
   const [typed, setTyped] = useState("");
@@ -54,14 +55,17 @@ export function Addresses({ input, change, mode }) {
     change([...values, text].filter(Boolean).join("\n"));
   };
 
-  const onlyContacts = mode === "contacts" || mode === "turns";
-  const groups = onlyContacts
-    ? [{ title: "Contacts", values: directory.contacts.map(({ id }) => id) }, usersWithoutContact(directory)]
-    : recipientGroups(directory, mode === "fixed");
+  const onlyContacts = target === "contact" || mode === "turns";
+  const isOfOtherItems = !onlyContacts && !["", "recipient"].includes(target);
+  const choices = onlyContacts || isOfOtherItems ? choicesOf(onlyContacts ? "contact" : target) : [];
+  const ids = choices.map(({ value }) => value);
+  let groups = recipientGroups(directory, mode === "fixed");
+  if (onlyContacts) groups = [{ title: "Contacts", values: ids }, usersWithoutContact(directory)];
+  if (isOfOtherItems) groups = [{ title: "", values: ids }];
   const labelOf = (/** @type {string} */ value) => {
     const user = directory.users.find(({ id }) => USER + id === value);
     if (user) return user.full_name || user.id;
-    if (onlyContacts) return contactName(value);
+    if (onlyContacts || isOfOtherItems) return choices.find((choice) => choice.value === value)?.label ?? nameOf(target, value);
     return value.includes(":") ? capitalised(addressInWords(value)) : value;
   };
   const add = async (/** @type {any} */ event) => {
@@ -84,15 +88,14 @@ export function Addresses({ input, change, mode }) {
     return html`<li>${mode === "turns" && index > 0 && html`<button type="button" class="quiet" aria-label=${t("{name}: earlier", { name })} onClick=${moveUp}>‹</button>`}
       <span>${name}</span><button type="button" class="quiet" aria-label=${t("Remove {name}", { name })} onClick=${() => set([...before, ...after])}>✕</button></li>`;
   };
-  const optionGroup = (/** @type {Group} */ { title, values }) => {
-    const offered = values.filter((value) => mode === "turns" || !chosen.includes(value));
-    return (
-      offered.length > 0 &&
-      html`<optgroup label=${t(title)}>${offered.map((value) => html`<option value=${value}>${labelOf(value)}</option>`)}</optgroup>`
-    );
+  const optionGroup = (/** @type {Group} */ group) => {
+    const offered = group.values.filter((value) => mode === "turns" || !chosen.includes(value));
+    const options = offered.map((value) => html`<option value=${value}>${labelOf(value)}</option>`);
+    return group.title && offered.length > 0 ? html`<optgroup label=${t(group.title)}>${options}</optgroup>` : options;
   };
-  // Ids are typed only if the list cannot offer all contacts.
-  const isListComplete = onlyContacts && directory.contacts.length < 1000 && may(operation("GET", "/api/v1/contacts"));
+  // Names are typed only if the list cannot offer all that the field accepts.
+  const acceptsOtherNames = target === "person" || (target === "team" && !choices.length);
+  const isListComplete = (onlyContacts || isOfOtherItems) && choices.length < 1000 && !acceptsOtherNames;
   const { value: _, onInput: __, ...labelled } = input;
   return html`${chosen.length > 0 && html`<ol class="recipients">${chosen.map(chip)}</ol>`}
     <div class="chooser">
@@ -100,7 +103,7 @@ export function Addresses({ input, change, mode }) {
         <option value="">${t("Choose…")}</option>${groups.map(optionGroup)}</select>
       ${
         !isListComplete &&
-        html`<input ...${labelled} value=${typed} placeholder=${onlyContacts ? t("or type an id") : t("or type a mail address")}
+        html`<input ...${labelled} value=${typed} placeholder=${onlyContacts || isOfOtherItems ? t("or type a name") : t("or type a mail address")}
         autocomplete="off" spellcheck=${false} onKeyDown=${commitOnEnter} onInput=${(/** @type {any} */ event) => set(chosen, event.currentTarget.value)} />`
       }
     </div>`;

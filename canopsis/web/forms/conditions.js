@@ -1,10 +1,13 @@
 /** The condition editor: rows of field, comparison and value, or text for complex patterns. */
 import { html, useState } from "../base/html.js";
+import { CONDITION_TARGETS } from "../base/references.js";
 import { t } from "../base/text.js";
 import { fieldTitle } from "../ui/format.js";
+import { Addresses } from "./addresses.js";
 import { Control, worded } from "./control.js";
 import { draftOf } from "./draft.js";
 import { COMPARISONS, fieldNamed, patternOf, several, takesMany, takesNothing } from "./pattern.js";
+import { Picker } from "./picker.js";
 import { expectYaml, parse, write } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -62,10 +65,14 @@ function Condition({ id, fields, row, schema, first, change, remove }) {
   const many = takesMany(row.comparison);
   const chosen = several(row.value);
   const isListed = schema.enum && (many || ["$eq", "$ne"].includes(row.comparison));
+  const target = row.field in fields && (many || ["$eq", "$ne"].includes(row.comparison)) && CONDITION_TARGETS[row.field];
+  const named = { id, "aria-label": t("Value") };
   return html`<div class="condition">
     <${FieldChooser} known=${fields} field=${row.field} first=${first} change=${(/** @type {string} */ field) => set({ field })} />
     <select aria-label=${t("Comparison")} value=${row.comparison} onInput=${typed("comparison")}>${COMPARISONS.map((each) => html`<option value=${each.name}>${t(each.label)}</option>`)}</select>
     ${takesNothing(row.comparison) ? html`<span></span>`
+      : target && many ? html`<div><${Addresses} target=${target} input=${{ ...named, value: chosen.join("\n") }} change=${(/** @type {string} */ lines) => set({ value: lines.replaceAll("\n", ", ") })} /></div>`
+      : target ? html`<${Picker} target=${target} others=${schema["x-values"]} input=${{ ...named, value: row.value, onInput: typed("value") }} change=${(/** @type {string} */ value) => set({ value })} />`
       : isListed && many ? html`<${Control} id=${id} name=${row.field} kind="ticks" schema=${{ items: schema }} given=${schema.enum.filter((/** @type {any} */ each) => chosen.includes(String(each)))} change=${(/** @type {any[]} */ given) => set({ value: given.join(", ") })} />`
         : isListed ? html`<select aria-label=${t("Value")} value=${row.value} onInput=${typed("value")}><option value=""></option>${schema.enum.map((/** @type {any} */ each) => html`<option value=${String(each)}>${worded(row.field, each)}</option>`)}</select>`
           : html`<input aria-label=${t("Value")} placeholder=${hint(row.comparison)} value=${row.value} onInput=${typed("value")} list="${id}-values" autocomplete="off" />`}

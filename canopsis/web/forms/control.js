@@ -1,9 +1,11 @@
 /** A form control: text input, checkbox or choice. */
 import { html, useEffect, useState } from "../base/html.js";
 import { resolved } from "../base/document.js";
+import { targetOf } from "../base/references.js";
 import { span, t } from "../base/text.js";
 import { STATES, STATUSES, statusOf } from "../ui/format.js";
 import { Addresses } from "./addresses.js";
+import { Picker } from "./picker.js";
 import { expectYaml } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -87,7 +89,9 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     const choices = listed.map(String).includes(given) ? listed : [given, ...listed];
     return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${schema["x-labels"]?.get(each) ?? worded(name, each)}</option>`)}</select>`;
   }
-  if (kind === "lines" && schema["x-addresses"]) return html`<${Addresses} input=${props} change=${change} mode=${schema["x-addresses"]} />`;
+  const target = targetOf(schema);
+  if (kind === "lines" && (target || schema["x-addresses"])) return html`<${Addresses} input=${props} change=${change} target=${target} mode=${schema["x-addresses"]} />`;
+  if (kind === "text" && target && target !== "recipient") return html`<${Picker} input=${props} change=${change} target=${target} except=${schema["x-except"]} />`;
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
     const rows = Math.min(MOST_ROWS, Math.max(LONG.includes(name) ? 6 : 3, given.split("\n").length));
     return html`<textarea ...${props} rows=${rows} class=${kind === "lines" ? kind : "source"} spellcheck="false" onFocus=${kind === "source" ? expectYaml : undefined}></textarea>`;

@@ -1,6 +1,7 @@
 /** The fields of an item in words. Its JSON is shown only on request. */
 import { destinationInWords } from "../base/directory.js";
 import { html, useState } from "../base/html.js";
+import { withNames } from "../base/references.js";
 import { t, title } from "../base/text.js";
 import { worded } from "../forms/control.js";
 import { repeatInWords } from "../forms/schedule.js";
@@ -37,10 +38,10 @@ export function fieldInWords(name, value) {
   return shown(name, value);
 }
 
-/** @param {{item: Item, omit?: string[], cells?: import("./table.js").Cells}} props `cells` show some fields as the list does */
-export function Facts({ item, omit = [], cells = {} }) {
+/** @param {{item: Item, omit?: string[], cells?: import("./table.js").Cells, schema?: import("../base/document.js").Schema | null}} props `cells` show some fields as the list does */
+export function Facts({ item, omit = [], cells = {}, schema }) {
   const [showsJson, setShowsJson] = useState(false);
-  const { counts = {}, ...own } = item;
+  const { counts = {}, ...own } = withNames(schema, item);
   const asInList = Object.keys(own)
     .map((name) => [name, cells[name]?.(item)])
     .filter(([, words]) => typeof words === "string");

@@ -65,12 +65,12 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn,
       <${Search} parameters=${parameters} filter=${filter} change=${filterBy} seen=${(/** @type {string} */ of) => seenIn?.(page?.data ?? [], of) ?? []} />
       <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      ${!columnsOf && html`<${ExportButton} name=${screen.name} table=${async () => tableOf((await loadAll(path, filter)).map((each) => whole(answer, each)), columns, cells)} />`}
+      ${!columnsOf && html`<${ExportButton} name=${screen.name} table=${async () => tableOf((await loadAll(path, filter)).map((each) => whole(answer, each)), columns, cells, answer)} />`}
       ${tools?.(again, page?.data ?? []) ?? html`<${Trial} path=${path} /><${New} path=${path} title=${t(screen.create ?? "New")} done=${saved} />`}
     </div>
     <section class="list stacked" tabindex="0" aria-label=${t(name)} aria-busy=${isLoading ? "true" : undefined}>
       ${!page && (isLoading ? html`<${Loading} />` : html`<p class="empty">${t("This list could not be loaded. Press Refresh.")}</p>`)}
-      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columnsOf?.(page.data) ?? columns} cells=${cells} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
+      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columnsOf?.(page.data) ?? columns} cells=${cells} schema=${answer} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
       ${page && !page.data.length && (isSearched ? html`<${NoMatch} />` : html`<${Empty} help=${screen.help}>${t(screen.empty ?? "Nothing to show.")}<//>`)}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>

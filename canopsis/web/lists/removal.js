@@ -1,9 +1,8 @@
-/** Before a person is deleted, shows what names them and offers a replacement. */
+/** Before an item is deleted, shows what names it and offers a replacement. */
 import { call, get } from "../base/api.js";
-import { DEPENDENT_KINDS, loadDirectory, PEOPLE, personField } from "../base/directory.js";
+import { ITEM_KINDS, loadDirectory } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
 import { html } from "../base/html.js";
-import { optionalItems } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
@@ -11,11 +10,14 @@ import { say } from "../ui/toast.js";
 
 /** @typedef {Record<string, any>} Item */
 
-const REFERENCES = "/api/v1/contacts/{rule_id}/references";
+const CONTACTS = "/api/v1/contacts";
 
 /** @type {Record<string, (item: Item, remove: () => Promise<unknown>) => Promise<void>>} by the path of their list */
-export const REMOVALS = {
-  "/api/v1/contacts": ({ id, name }, remove) => askToRemove({ name: name || id, contactIds: [id], needsReplacement: true }, remove),
+const OWN_QUESTIONS = {
+  "/api/v1/business-services": ({ id, name }, remove) => {
+    const title = t("Delete {name}? Its past SLA figures stay.", { name: name || id });
+    return askToRemove({ list: "/api/v1/business-services", name: name || id, ids: [id], needsReplacement: true, title }, remove);
+  },
 
   "/api/v1/revoked-keys": async ({ name }, remove) =>
     confirm(t("Delete {id}?", { id: name }), remove, { text: t("The key stays revoked, but posts with it no longer raise an alarm.") }),
@@ -23,9 +25,18 @@ export const REMOVALS = {
   "/api/v1/users": async ({ id, full_name, connected_tools }, remove) => {
     const { contacts } = await loadDirectory();
     const contactIds = contacts.filter((contact) => (contact.user || contact.id) === id).map((contact) => contact.id);
-    return askToRemove({ name: full_name || id, contactIds, needsReplacement: false, tools: connected_tools }, remove);
+    return askToRemove({ list: CONTACTS, name: full_name || id, ids: contactIds, needsReplacement: false, tools: connected_tools }, remove);
   },
 };
+
+/**
+ * Asks before an item is deleted. If it is in use, the dialog lists the uses and asks what takes its place.
+ * @param {string} list the path of its list @param {Item} item @param {() => Promise<unknown>} remove
+ */
+export function askToDelete(list, item, remove) {
+  const name = item.name || item.title || item.id;
+  return OWN_QUESTIONS[list]?.(item, remove) ?? askToRemove({ list, name, ids: [item.id], needsReplacement: true }, remove);
+}
 
 const cutOffText = () => t("Without this login, these tools are cut off. Give each its own account under Tools.");
 
@@ -35,23 +46,24 @@ const cutOffText = () => t("Without this login, these tools are cut off. Give ea
  */
 export const reportCutOff = (user) => say({ text: cutOffText(), details: user.connected_tools, bad: true });
 
-/** @param {{name: string, contactIds: string[], needsReplacement: boolean, tools?: string[]}} person @param {() => Promise<unknown>} remove */
-async function askToRemove({ name, contactIds, needsReplacement, tools = [] }, remove) {
-  const title = t("Delete {id}?", { id: name });
-  const paths = contactIds.map((id) => placeOf(REFERENCES, id));
-  const references = (await Promise.all(paths.map((path) => get(path)))).flatMap((page) => page.data);
+/** @param {{list: string, name: string, ids: string[], needsReplacement: boolean, tools?: string[], title?: string}} item @param {() => Promise<unknown>} remove */
+async function askToRemove({ list, name, ids, needsReplacement, tools = [], title = t("Delete {id}?", { id: name }) }, remove) {
+  const usesPath = `${list}/{rule_id}/references`;
+  const paths = may(operation("GET", usesPath)) ? ids.map((id) => placeOf(usesPath, id)) : [];
+  const uses = (await Promise.all(paths.map((path) => get(path)))).flatMap((page) => page.data);
   const cutOff = tools.length > 0 && html`<p class="error">${cutOffText()}</p><ul>${tools.map((tool) => html`<li>${tool}</li>`)}</ul>`;
-  if (!references.length) return confirm(title, remove, { text: cutOff });
+  if (!uses.length) return confirm(title, remove, { text: cutOff });
 
-  const others = (await optionalItems(PEOPLE)).filter(({ id }) => !contactIds.includes(id));
-  const replacement = { title: "Who takes over", ...personField(others, needsReplacement ? t("Choose…") : t("Nobody")) };
+  const replacing = operation("PUT", usesPath);
+  const heading = list === CONTACTS ? { title: "Who takes over" } : { title: "Replace it with" };
+  const replacement = { ...replacing?.body?.properties.replacement, ...heading, description: "", "x-except": ids };
   const summary = () => html`${cutOff}<p>${t("{name} is still named in:", { name })}</p>
-    <ul>${references.map(({ kind, id }) => html`<li>${DEPENDENT_KINDS[kind].text(id)}</li>`)}</ul>`;
+    <ul>${uses.map((use) => html`<li>${ITEM_KINDS[use.kind]?.text(use.name || "…")}</li>`)}</ul>`;
   const replaceAndRemove = async (/** @type {Item} */ body) => {
     for (const path of body.replacement ? paths : []) await call("PUT", path, { body });
     await remove();
   };
-  const properties = may(operation("PUT", REFERENCES)) ? { replacement } : {};
+  const properties = may(replacing) ? { replacement } : {};
   const required = needsReplacement ? Object.keys(properties) : [];
   return ask(title, { properties, required, "x-summary": summary }, replaceAndRemove);
 }

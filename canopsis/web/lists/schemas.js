@@ -31,7 +31,7 @@ export const SCHEMAS = {
     const { contacts } = await loadDirectory();
     const usual = {
       name: { description: HELP.name.label },
-      to: { "x-addresses": true, description: HELP.to.label },
+      to: { description: HELP.to.label },
       id: { description: HELP.contactId.label, "x-folded": MORE_OPTIONS },
     };
     const complete = (/** @type {Record<string, any>} */ contact) => ({
@@ -42,13 +42,8 @@ export const SCHEMAS = {
   },
 
   "/api/v1/teams": async (schema) => {
-    const { contacts, rotas } = await loadDirectory();
-    const choice = (/** @type {Record<string, any>[]} */ items) => {
-      const labels = new Map(items.map(({ id, name }) => [id, name || id]));
-      return { enum: ["", ...labels.keys()], "x-labels": labels };
-    };
     const id = { suggested: async () => (await valuesInUse()).get("team") ?? [] };
-    return withUsualFirst(schema, { id, name: {}, members: { "x-addresses": "contacts" }, rota: choice(rotas), manager: choice(contacts) });
+    return withUsualFirst(schema, { id, name: {}, members: {}, rota: {}, manager: {} });
   },
 
   "/api/v1/mail-servers": async (schema) =>

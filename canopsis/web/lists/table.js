@@ -1,10 +1,12 @@
 /** A table of items. */
 import { keyOf } from "../base/document.js";
 import { html } from "../base/html.js";
+import { withNames } from "../base/references.js";
 import { t, title } from "../base/text.js";
 import { exported } from "./csv.js";
 import { fieldInWords } from "./facts.js";
 
+/** @typedef {import("../base/document.js").Schema} Schema */
 /** @typedef {Record<string, any>} Thing */
 /** @typedef {Record<string, (thing: Thing) => any>} Cells how columns are shown that are not just a field */
 /** @typedef {{name: string, heading: string, cell: (thing: Thing) => any}} Column */
@@ -15,22 +17,22 @@ import { fieldInWords } from "./facts.js";
  */
 export const read = (thing, name) => name.split(".").reduce((found, each) => found?.[each], /** @type {any} */ (thing));
 
-/** @param {string} name @param {Cells} cells @returns {Column} */
-function columnOf(name, cells) {
+/** @param {string} name @param {Cells} cells @param {Schema | null} [schema] of a row @returns {Column} */
+function columnOf(name, cells, schema) {
   const last = name.split(".").pop() ?? "";
   const cell = (/** @type {Thing} */ row) => {
     if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
-    return cells[name] ? cells[name](row) : fieldInWords(last, read(row, name));
+    return cells[name] ? cells[name](row) : fieldInWords(last, withNames(schema?.properties?.[name], read(row, name)));
   };
   return { name, heading: title(last), cell };
 }
 
 /**
  * Returns the header and the rows of a table for a spreadsheet.
- * @param {Thing[]} rows @param {string} columns @param {Cells} [cells]
+ * @param {Thing[]} rows @param {string} columns @param {Cells} [cells] @param {Schema | null} [schema]
  */
-export function tableOf(rows, columns, cells = {}) {
-  const all = columns.split(" ").map((name) => columnOf(name, cells));
+export function tableOf(rows, columns, cells = {}, schema = null) {
+  const all = columns.split(" ").map((name) => columnOf(name, cells, schema));
   const text = (/** @type {Thing} */ row, /** @type {Column} */ { name, cell }) => {
     const [value, words] = [read(row, name), cell(row)];
     return typeof words === "string" && typeof value !== "number" ? words : exported(name, value);
@@ -39,11 +41,11 @@ export function tableOf(rows, columns, cells = {}) {
 }
 
 /**
- * @param {{rows: Thing[], columns: string | Column[], cells?: Cells, label: string, one?: string, chosen?: string, open?: (thing: Thing) => void}} props
+ * @param {{rows: Thing[], columns: string | Column[], cells?: Cells, schema?: Schema | null, label: string, one?: string, chosen?: string, open?: (thing: Thing) => void}} props
  *   `columns` may be names with blanks between, `one` is the path of one
  */
-export function Table({ rows, columns, cells = {}, label, one, chosen, open }) {
-  const all = typeof columns === "string" ? columns.split(" ").map((name) => columnOf(name, cells)) : columns;
+export function Table({ rows, columns, cells = {}, schema, label, one, chosen, open }) {
+  const all = typeof columns === "string" ? columns.split(" ").map((name) => columnOf(name, cells, schema)) : columns;
   const cell = (/** @type {Thing} */ row, /** @type {any} */ value, /** @type {number} */ place) =>
     place || !open ? value : html`<button onClick=${(/** @type {Event} */ event) => (event.stopPropagation(), open(row))}>${value || t("(none)")}</button>`;
   return html`<table aria-label=${label}>

@@ -6,13 +6,13 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
-import { ask, confirm } from "../forms/ask.js";
+import { ask } from "../forms/ask.js";
 import { reportWarnings, RuleWarnings } from "../rules/warnings.js";
 import { complain, say } from "../ui/toast.js";
 import { canCheckConnection, runTest, testSavedItem, withTestChoice } from "./connection_test.js";
 import { Delivery } from "./delivery.js";
 import { Facts } from "./facts.js";
-import { REMOVALS, reportCutOff } from "./removal.js";
+import { askToDelete, reportCutOff } from "./removal.js";
 import { formOf } from "./rules.js";
 import { trying } from "./trial.js";
 
@@ -49,7 +49,7 @@ export function Thing({ path, id, row, heading, about, omit = [], cells = {}, ha
     ${item?.pattern && html`<${RuleWarnings} rule=${item} />`}
     ${item && about && html`<${about} item=${item} />`}
     ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
-    ${item && html`<${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged, ...(item.pattern || item.connected_tools ? ["warnings"] : [])]} cells=${cells} />`}
+    ${item && html`<${Facts} item=${whole(schema, item)} schema=${schema} omit=${[...omit, ...unchanged, ...(item.pattern || item.connected_tools ? ["warnings"] : [])]} cells=${cells} />`}
   </aside>`;
 }
 
@@ -59,7 +59,7 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   const place = placeOf(one, id);
   const save = async (/** @type {Item} */ { sendsTest, ...given }) => {
     const { data } = await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
-    after(t("{id} saved", { id }));
+    after(t("{id} saved", { id: labelOf(data[0], id) }));
     if (data[0].connected_tools && data[0].warnings?.length) reportCutOff(data[0]);
     else reportWarnings(data[0]);
     testSavedItem(path, { ...given, id }, sendsTest);
@@ -73,7 +73,7 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
     change({ item: "" });
     done();
   };
-  const remove = () => (path in REMOVALS ? REMOVALS[path](item, removeNow).catch(complain) : confirm(t("Delete {id}?", { id }), removeNow));
+  const remove = () => askToDelete(path, { ...item, id }, removeNow).catch(complain);
   const own = below(hasOwnActions ? "" : one).map((each) => operation("POST", each)).filter((each) => may(each));
   const [tests, setTests] = useState(/** @type {string[]} */ ([]));
   useEffect(() => setTests([]), [id]);

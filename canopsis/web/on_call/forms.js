@@ -6,6 +6,7 @@ import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { ask, confirm } from "../forms/ask.js";
+import { askToDelete } from "../lists/removal.js";
 import { say } from "../ui/toast.js";
 import { rotaFields, saveRota, toForm } from "./rota_form.js";
 
@@ -42,7 +43,7 @@ export async function editRota(id, done) {
 }
 
 /** @param {string} id @param {() => void} done */
-export const deleteRota = (id, done) => confirm(t("Delete {id}?", { id: rotaName(id) }), () => call("DELETE", placeOf(ROTA, id)).then(done));
+export const deleteRota = (id, done) => askToDelete(ROTAS, { id, name: rotaName(id) }, () => call("DELETE", placeOf(ROTA, id)).then(done));
 
 /** Returns what all contacts are called, by id; none where they cannot all be offered. */
 async function choices() {

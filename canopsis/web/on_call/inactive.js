@@ -1,7 +1,8 @@
 /** Warnings about the people whose user is disabled or deleted, while rotas, teams or rules still name them. */
-import { DEPENDENT_KINDS } from "../base/directory.js";
+import { ITEM_KINDS } from "../base/directory.js";
 import { html, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
+import { labelOf } from "../base/references.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { List } from "../lists/list.js";
@@ -27,7 +28,7 @@ function warning(contact) {
       : t("{name} is not notified: the user {user} is disabled.", { name, user });
   const links = used_by.map(
     ({ kind, id }, index) =>
-      html`${index ? ", " : " "}<a href=${link({ screen: DEPENDENT_KINDS[kind].screen, item: id })} onClick=${follow}>${DEPENDENT_KINDS[kind].text(id)}</a>`,
+      html`${index ? ", " : " "}<a href=${link({ screen: ITEM_KINDS[kind].screen, item: id })} onClick=${follow}>${ITEM_KINDS[kind].text(labelOf(kind, id))}</a>`,
   );
   return html`<li><b>${cause}</b> ${t("This affects:")}${links}<p>${t("Replace the contact there, or restore the user.")}</p></li>`;
 }

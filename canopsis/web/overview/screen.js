@@ -12,6 +12,7 @@ import { number, t } from "../base/text.js";
 import { OpenIncidents } from "../incidents/links.js";
 import { Loading } from "../ui/placeholder.js";
 import { Card, ProblemsCard, UNHANDLED } from "./cards.js";
+import { DanglingReferences } from "./dangling.js";
 import { NoFallback, SafetyCheck } from "./safety_check.js";
 import { Trend } from "./trend.js";
 
@@ -76,6 +77,7 @@ export function Overview() {
     <div class="cards"><div>
       ${missed && html`<${SafetyCheck} page=${missed} onMore=${isExpanded ? null : () => setExpanded(true)} />`}
       ${problems && html`<${ProblemsCard} page=${problems} filter=${filter} />`}
+      ${!state.board && !isFiltered && html`<${DanglingReferences} />`}
       ${trend && html`<section class="card"><h2>${t("Alarms in the last 24 hours")}</h2><${Trend} hours=${trend.data} /></section>`}
     </div><div>
       ${duties && html`<${Card} title=${t("On call now")} page=${duties} to=${{ screen: "on-call" }} empty=${t("There is no rota yet.")} row=${dutyRow} />`}

@@ -31,8 +31,7 @@ function About({ item }) {
 
 /** @param {Schema} schema @returns {Schema} */
 export function formOf(schema) {
-  const known = (/** @type {string} */ kind) => ({ suggested: async () => (await get("/api/v1/report/subjects")).data[0][kind] });
-  const subjects = { team: known("team"), site: known("site"), business_service: known("business_service") };
+  const subjects = { team: {}, site: { suggested: async () => (await get("/api/v1/report/subjects")).data[0].site }, business_service: {} };
   const formats = { description: "", items: { type: "string", enum: ["pdf", "csv", "json"] }, default: ["pdf"] };
-  return withUsualFirst(schema, { id: {}, to: {}, every: {}, ...subjects, formats, language: {}, people: {} });
+  return withUsualFirst(schema, { id: {}, to: { items: { type: "string" } }, every: {}, ...subjects, formats, language: {}, people: {} });
 }

@@ -1,4 +1,5 @@
 /** Puts the conditions of a rule into words. */
+import { CONDITION_TARGETS, labelOf } from "../base/references.js";
 import { t } from "../base/text.js";
 import { COMPARISONS } from "../forms/pattern.js";
 import { isObject } from "../forms/value.js";
@@ -21,6 +22,7 @@ function valueInWords(field, value) {
   if (field === "state" && STATES[value]) return t(STATES[value] ?? "");
   if (field === "status" && typeof value === "number") return statusOf(value);
   if (value === "" || value === null) return t("(none)");
+  if (typeof value === "string" && field in CONDITION_TARGETS) return labelOf(CONDITION_TARGETS[field] ?? "", value);
   return typeof value === "object" ? shown("", value) : String(value);
 }
 

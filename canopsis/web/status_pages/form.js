@@ -1,9 +1,6 @@
 /** The form of a status page. */
 import { resolved } from "../base/document.js";
-import { optionalItems } from "../base/loading.js";
 import { zones } from "../base/zones.js";
-import { businessServiceChoice } from "../business_services/editor.js";
-import { BUSINESS_SERVICES } from "../business_services/health.js";
 import { MORE_OPTIONS, withUsualFirst } from "../lists/schemas.js";
 import { ColorInput, LogoInput } from "./appearance.js";
 
@@ -19,7 +16,6 @@ export async function formOf(schema) {
     ...item,
     properties: {
       ...item.properties,
-      business_service: businessServiceChoice(await optionalItems(BUSINESS_SERVICES)),
       group: { ...item.properties.group, title: "Group heading" },
       description: { ...item.properties.description, "x-folded": MORE_OPTIONS },
     },
