@@ -591,7 +591,7 @@ def test_a_rule_that_reaches_nobody_needs_no_fallback_while_another_reaches_some
 @pytest.mark.parametrize("team", ["", "undeclared"])
 def test_a_chat_room_does_not_stand_in_for_a_team_that_does_not_exist(team):
     desk = Desk(rule(after=0, to=["alarm:team", "pager"]), pagers={"boss"}, fallback=["boss"])
-    assert desk.open(team=team) == ["a opened > boss pager"]
+    assert desk.open(team=team) == ["a opened > pager boss"]
 
 
 def test_webhook_feed_does_not_count_as_notifying_a_person():
