@@ -11,6 +11,7 @@ import msgspec
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import EXTENSION
 from canopsis.core.entities.entity import id_of
+from canopsis.core.rules.kinds import kinds
 from canopsis.errors import RequestError
 from canopsis.store import notifications
 from canopsis.store.access import users
@@ -21,6 +22,7 @@ from tests.support.outbox import mark_sent
 from tests.support.web import key_of
 
 MINUTE, DAY = 60, 86_400
+AT_ONCE, IN_A_MINUTE, IN_TWENTY_MINUTES = (10,), (10, MINUTE), (10, MINUTE, *[5 * MINUTE] * 3, 4 * MINUTE)
 
 PEOPLE = {
     "p-ann": "Ann Lee",
@@ -55,13 +57,16 @@ def build_items():
     escalation = [{"after": "5m", "to": ["alarm:team/2"]}, {"after": "5m", "to": ["alarm:team/manager"]}]
     of_network = [{"after": "5m", "to": ["rota:o-net/2"]}, {"after": "5m", "to": ["team:t-net/manager"]}]
     stand_in = {"contact": "p-gus", "start": _time(-1), "stop": _time(300)}
+    has_layers = "layers" in kinds()["rota"].struct.__struct_fields__
+    turns = {"members": ["p-chloe", "p-dan"], "start": since}
+    weekend = {"layers": [turns | {"hours": ["Fri-Sun"]}]} if has_layers else {}
     by_kind = {
         "mail-server": [{"id": "default", "host": "smtp.invalid", "sender": "canopsis@example.org"}],
         "receiver": [{"id": "c-room", "notifier": "mattermost", "settings": {"url": "https://chat.invalid/hook"}}],
         "contact": [{"id": key, "name": name, "to": [f"{key}@example.org"]} for key, name in PEOPLE.items()],
         "rota": [
             {"id": "o-db", "name": "DB nights", "members": ["p-ann", "p-bob"], "start": since, "overrides": [stand_in]},
-            {"id": "o-net", "name": "NOC", "members": ["p-chloe", "p-dan"], "start": since, "announce": ["c-room"]},
+            {"id": "o-net", "name": "NOC", "announce": ["c-room"], **turns, **weekend},
         ],
         "team": [
             {"id": "t-db", "members": ["p-ann", "p-bob"], "rota": "o-db", "manager": "p-max"},
@@ -211,36 +216,45 @@ class Company:
                 rights.update((user.name, right, name) for name in covered)
         return rights
 
-    def raise_alerts(self, minutes=0):
+    def describe_state(self):
+        """Return the stored configuration as a text, without who wrote it and when."""
+        rules = self.db["rules"].find({}, ["kind", "rule", "former_names"], sort=[("kind", 1), ("id", 1)])
+        logins = self.db["users"].find({}, ["roles", "enabled", "mail", "full_name"], sort=[("_id", 1)])
+        hosts = self.db["entities"].find({"type": "component"}, ["team", "owner", "enabled"], sort=[("_id", 1)])
+        items = [{name: value for name, value in item.items() if name != "_id"} for item in rules]
+        return json.dumps([items, [*logins], [*hosts], self.labels], sort_keys=True, default=str)
+
+    def raise_alerts(self, waits=AT_ONCE, rights=None):
         """Raise all alerts, and return who is paged first for each among those who can act on it.
 
-        It waits up to ``minutes`` for the steps of the escalation and for the fallback.
+        ``waits`` are the seconds between two looks, for the steps of the escalation and for the fallback.
         """
         for name in _STATE:
             self.db[name].delete_many({})
-        engines, alerts, rights = self.engines, self.list_alerts(), self.find_rights()
+        engines, alerts, rights = self.engines, self.list_alerts(), rights or self.find_rights()
+        began, paged, waiting = engines.now, {}, []
         engines.restart()
         engines.send(*(engines.event(name, state=2, **fields) for name, fields in alerts.items()))
-        paged = {}
-        for seconds in (10, *[MINUTE] * minutes):
-            if minutes:
-                leases.announce(self.db, "sender", "host", 0, {"engines": ["notification_sender"]})
+        for seconds in waits:
+            for row in waiting:
+                mark_sent(self.db, notifications.claim_one(self.db, row["_id"], engines.now), "250 OK")
+            leases.announce(self.db, "sender", "host", 0, {"engines": ["notification_sender"]})
             engines.wait(seconds)
-            able = [(login, name) for login, name in self._deliver(alerts) if (login, "alarms:act", name) in rights]
+            waiting = list(self.db[notifications.COLLECTION].find({"state": "waiting"}, sort=[("order", 1)]))
+            pages = (page for row in waiting for page in _list_pages(row, alerts))
+            able = [(login, name) for login, name in pages if (login, "alarms:act", name) in rights]
             for name in {name for _, name in able} - paged.keys():
                 paged[name] = sorted({login for login, own in able if own == name})
             if len(paged) == len(alerts):
                 break
+        engines.now = began
         return paged
 
-    def _deliver(self, alerts):
-        """Deliver the waiting messages, and return the login and the alert of each page that a person got."""
-        pages = []
-        for row in list(self.db[notifications.COLLECTION].find({"state": "waiting"}, sort=[("order", 1)])):
-            mark_sent(self.db, notifications.claim_one(self.db, row["_id"], self.engines.now), "250 OK")
-            alert = msgspec.json.decode(row["alert"])
-            login, is_mail, _ = row["receiver"].partition("@")
-            # The summary of the safety check names its alarms in its text.
-            text = f"{alert['component']}/{alert['resource']} {alert['output']}"
-            pages += [(login, name) for name in alerts if is_mail and name in text]
-        return pages
+
+def _list_pages(message, alerts):
+    """Return the login that a message goes to, with each alert that it names."""
+    alert = msgspec.json.decode(message["alert"])
+    login, is_mail, _ = message["receiver"].partition("@")
+    # The summary of the safety check names its alarms in its text.
+    text = f"{alert['component']}/{alert['resource']} {alert['output']}"
+    return [(login, name) for name in alerts if is_mail and name in text]

@@ -9,13 +9,24 @@ from __future__ import annotations
 import re
 from collections import Counter
 from dataclasses import dataclass, replace
+from hashlib import sha256
 from random import Random
 
 import msgspec
 
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS
-from tests.servers.references.company import HOSTS, TEAMS, Company, build_items, build_users, path_of_host
+from tests.servers.references.company import (
+    AT_ONCE,
+    HOSTS,
+    IN_A_MINUTE,
+    IN_TWENTY_MINUTES,
+    TEAMS,
+    Company,
+    build_items,
+    build_users,
+    path_of_host,
+)
 
 HARMLESS = ("rename", "name as shown", "other case")
 """After one of these, the site must do exactly what it did before."""
@@ -25,7 +36,7 @@ WEIGHTS = {"rename": 1, "name as shown": 4, "other case": 4, "typo": 5, "empty":
 _ID = r"(?<![\w@/.-])(?:[ptorbcjx]-[a-z]+|alarms:(?:read|act)|operator)(?![\w@*-])"
 """The company's ids begin with a letter for their kind. Rights and built-in roles are names too."""
 
-_MINUTES_FOR_A_PAGE = 20
+_SHARE_THAT_STAYS = 0.1
 _WORDS = ("Alpha", "Bêta", "core", "DATA", "Ost", "north-2", "平台", "Straße")
 _LOGIN_FIELDS = ("full_name", "mail", "roles", "enabled")
 
@@ -85,11 +96,14 @@ def with_value(value, path, new):
 
 
 class Editor:
-    """Edits a company. Harmless edits add up; after any other, the company is put back."""
+    """Edits a company. Some harmless edits stay; after any other, the company is put back.
+
+    Many edits store the same thing, such as the id for a name. The alerts are raised once for each stored state.
+    """
 
     def __init__(self, company: Company, seed: int):
         self.company, self.random = company, Random(seed)
-        self.counts = Counter()
+        self.counts, self.results = Counter(), {}
         self.items = {path: self._read(kind, path, fields) for kind, path, fields in list_places()}
         self.paged, self.rights = company.raise_alerts(), company.find_rights()
         assert self.paged.keys() == company.list_alerts().keys()
@@ -104,7 +118,7 @@ class Editor:
             self.counts[edit.action, "accepted" if is_accepted else "rejected"] += 1
             finding = self._judge(edit) if is_accepted else "was rejected" * (edit.action in HARMLESS)
             findings += [f"{edit} {finding}"] if finding else []
-            if is_accepted and edit.action in HARMLESS and not finding:
+            if is_accepted and edit.action in HARMLESS and not finding and self.random.random() < _SHARE_THAT_STAYS:
                 self._keep(edit)
             elif is_accepted:
                 self.company.restore(self.snapshot)
@@ -201,23 +215,34 @@ class Editor:
 
     def _judge(self, edit):
         """Return what is wrong with the site after an accepted edit, or an empty text."""
-        company, rights = self.company, self.company.find_rights()
+        company, state = self.company, self.company.describe_state()
+        rights = self._remember((state, "rights"), company.find_rights)
+
+        def raise_alerts(waits):
+            return self._remember((state, waits), lambda: company.raise_alerts(waits, rights))
+
         if gained := rights - self.rights:
             return f"grants more: {min(gained)}"
         if edit.action in HARMLESS:
-            return self._compare(edit, rights)
+            return self._compare(edit, rights, raise_alerts(AT_ONCE))
         if edit.action == "typo" and edit.way not in ("alert", "import"):
             return "saved a reference to nothing"
         if edit.action == "delete" and edit.item.kind != "user" and (user := self._find_user(edit.item)):
             return f"deleted what {user} uses"
         # A team that nobody has declared has reached nobody, so the next step or the fallback follows at once.
-        paged = company.raise_alerts(minutes=1 if edit.action == "typo" else _MINUTES_FOR_A_PAGE)
+        paged = raise_alerts(IN_A_MINUTE if edit.action == "typo" else IN_TWENTY_MINUTES)
         unpaged = company.list_alerts().keys() - paged.keys()
         return f"pages nobody who can act on {min(unpaged)}" if unpaged else ""
 
-    def _compare(self, edit, rights):
+    def _remember(self, key, find):
+        key = sha256(repr(key).encode()).digest()
+        if key not in self.results:
+            self.results[key] = find()
+        return self.results[key]
+
+    def _compare(self, edit, rights, paged):
         item = edit.item
-        if (paged := self.company.raise_alerts()) != self.paged:
+        if paged != self.paged:
             name = min(name for name in self.paged if paged.get(name) != self.paged[name])
             return f"pages {paged.get(name, 'nobody')} for {name}, instead of {self.paged[name]}"
         if rights != self.rights:

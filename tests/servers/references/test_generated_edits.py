@@ -31,5 +31,5 @@ def test_fresh_edits_keep_paging_and_scopes(company, capsys):
     editor = Editor(company, seed)
     findings = editor.run(int(os.environ.get("EDITS", "1000")))
     with capsys.disabled():
-        sys.stdout.write(f"\nSEED={seed} {sorted(editor.counts.items())}\n")
+        sys.stdout.write(f"\nSEED={seed} {sorted(editor.counts.items())}, {len(editor.results) // 2} states\n")
     assert not findings, "\n".join(findings)
