@@ -19,8 +19,10 @@ from msgspec import structs
 from canopsis.client import entity_imports
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.config_as_code.items import list_needed_kinds
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.references.fields import TEAM
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.core.schedules.schedule import Period
@@ -172,14 +174,15 @@ def remove(api: Api, db: Store, report: Report = print) -> bool:
         suggestions.restore(db, suggestion_id)
     for incident_id in find_ids_about(db, record.entity_ids):
         _delete(api, f"incidents/{incident_id}")
-    for kind, name in reversed(record.items):
-        _delete(api, f"{kinds()[kind].path}/{name}")
+    used_by_hosts = {TEAM, *list_needed_kinds(TEAM)}
+    _delete_items(api, [item for item in record.items if item[0] not in used_by_hosts])
     # Deleting a host also deletes its services.
     for entity_id in entities.by_ids(
         db, [entity_id for entity_id in record.entity_ids if not entity_id.startswith("resource:")]
     ):
         _delete(api, f"entities/{quote(entity_id, safe='')}")
     _purge(db, record)
+    _delete_items(api, [item for item in record.items if item[0] in used_by_hosts])
     own_hosts = demo.unused_own_hosts(db)
     for host in own_hosts:
         _delete(api, f"entities/{quote(host, safe='')}")
@@ -203,6 +206,11 @@ def _purge(db: Store, record: demo.DemoRecord) -> None:
     time.sleep(_QUIET_SECONDS)  # noqa: TID251 - engines do not report their last write
     while demo.purge(db, record, alarm_ids):
         time.sleep(_QUIET_SECONDS)  # noqa: TID251 - engines do not report their last write
+
+
+def _delete_items(api: Api, items: list[tuple[str, str]]) -> None:
+    for kind, name in reversed(items):
+        _delete(api, f"{kinds()[kind].path}/{name}")
 
 
 def _delete(api: Api, path: str) -> None:
