@@ -11,6 +11,7 @@ import re
 import signal
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
 from typing import Any, NoReturn
 
 from canopsis.core.text import escape_controls
@@ -160,3 +161,17 @@ def table(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
     widths[-1] = 0
     return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)
+
+
+def read_secret(path: str | None, option: str) -> str | None:
+    """Return the first line of a file. Raises InputError when it cannot be read or is empty."""
+    if path is None:
+        return None
+    try:
+        text = sys.stdin.read() if path == "-" else Path(path).read_text(encoding="utf-8")
+    except (OSError, UnicodeDecodeError) as error:
+        raise InputError.unreadable(option, path, f"a readable text file ({error})", error) from error
+    line = text.split("\n", 1)[0].strip("\r")
+    if not line:
+        raise InputError(option, path, "a file whose first line is not empty", problem="{value} is empty")
+    return line

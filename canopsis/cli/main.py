@@ -76,6 +76,7 @@ COMMANDS_BY_TASK = {
         "move-in": SubCommand("move_in", "import on-call schedules from Opsgenie, PagerDuty or Grafana OnCall"),
     },
     "Manage access": {
+        "people": SubCommand("people", "list, add or change people, give them a login, or let them go"),
         "user": SubCommand("user", "list, create, change, log out or delete users"),
         "role": SubCommand("role", "list or change roles: their rights and scopes"),
         "key": SubCommand("key", "list, create or revoke API keys"),

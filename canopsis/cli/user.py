@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import argparse
 import re
-import sys
 import time
 from collections.abc import Sequence
 from datetime import datetime
-from pathlib import Path
 
 import msgspec
 
 from canopsis.api.auth.passwords import hash_password, verify
 from canopsis.api.auth.providers.authkey import digest
 from canopsis.cli.accounts import Accounts, report_change, run_account_command
-from canopsis.cli.common import command, parser, print_line, print_progress, show_json, table
+from canopsis.cli.common import command, parser, print_line, print_progress, read_secret, show_json, table
 from canopsis.cli.key import make_key, revoke_key
 from canopsis.core.health import inactive_contact_warning
 from canopsis.errors import InputError
-from canopsis.store import inactive_contacts
+from canopsis.store import inactive_contacts, people
 from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import facts_of
 from canopsis.store.access.users import DEFAULT_KEY_NAME, MAX_USER_NAME_LENGTH, NAME, NAMES, AuthKey, User
@@ -126,8 +124,8 @@ def _ensure(site: Accounts, args: argparse.Namespace) -> None:
     user = wanted(
         old or User(name=args.user),
         roles=args.roles,
-        password=_secret(args.password_file, "--password-file"),
-        key=_secret(args.authkey_file, "--authkey-file"),
+        password=read_secret(args.password_file, "--password-file"),
+        key=read_secret(args.authkey_file, "--authkey-file"),
         key_name=args.key_name,
     )
     profile = {"full_name": args.full_name, "mail": args.mail}
@@ -170,8 +168,7 @@ def _enable(site: Accounts, args: argparse.Namespace) -> None:
 
 def _disable(site: Accounts, args: argparse.Namespace) -> None:
     _switch(site, args, enabled=False)
-    _warn_about_tools(accounts.get(site.db, args.user))
-    _warn_about_contacts(site, args.user)
+    _warn_about_loss(site, args.user, accounts.get(site.db, args.user))
 
 
 def _switch(site: Accounts, args: argparse.Namespace, *, enabled: bool) -> None:
@@ -187,16 +184,12 @@ def _logout(site: Accounts, args: argparse.Namespace) -> None:
 def _delete(site: Accounts, args: argparse.Namespace) -> None:
     before = accounts.get(site.db, args.user)
     report_change(args, args.user, changed=site.change(args.user, lambda _old: None))
-    _warn_about_tools(before)
-    _warn_about_contacts(site, args.user)
+    _warn_about_loss(site, args.user, before)
 
 
-def _warn_about_tools(user: Document | None) -> None:
-    for warning in accounts.describe_cut_off(user) if user else ():
+def _warn_about_loss(site: Accounts, name: str, account: Document | None) -> None:
+    for warning in people.describe_loss_of_login(site.db, account, time.time()) if account else ():
         print_progress(f"warning: {warning}")
-
-
-def _warn_about_contacts(site: Accounts, name: str) -> None:
     for contact in inactive_contacts.find_in_use(site.db, time.time()):
         if contact.user == name:
             print_progress(f"warning: {inactive_contact_warning(contact).text()}")
@@ -206,20 +199,6 @@ def _name(name: str) -> str:
     if len(name) > MAX_USER_NAME_LENGTH or not re.search(NAME, name):
         raise InputError("NAME", name, NAMES)
     return name
-
-
-def _secret(path: str | None, option: str) -> str | None:
-    """Return the first line of a file. Raises InputError when it cannot be read or is empty."""
-    if path is None:
-        return None
-    try:
-        text = sys.stdin.read() if path == "-" else Path(path).read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise InputError.unreadable(option, path, f"a readable text file ({error})", error) from error
-    line = text.split("\n", 1)[0].strip("\r")
-    if not line:
-        raise InputError(option, path, "a file whose first line is not empty", problem="{value} is empty")
-    return line
 
 
 def _yes(value: object) -> str:

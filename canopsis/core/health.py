@@ -12,6 +12,7 @@ from canopsis.core.chain import RUNNER
 if TYPE_CHECKING:
     from canopsis.core.disk_reserve.reserve import Shortage
     from canopsis.core.on_call.inactive import InactiveContact
+    from canopsis.core.people.links import PersonPair
     from canopsis.core.references.dangling import DanglingReference
 
 Severity = Literal["warning", "starting", "degraded", "down"]
@@ -19,6 +20,8 @@ Severity = Literal["warning", "starting", "degraded", "down"]
 
 HEARTBEAT_TIMEOUT = 10.0
 """Seconds without a heartbeat after which an engine instance counts as dead."""
+
+MAX_LISTED_PAIRS = 20
 
 STARTING_FOR = 30.0
 """Seconds that a starting process may take before it consumes its queues."""
@@ -311,6 +314,7 @@ class HealthFacts:
     silent: Sequence[SilentSource] = ()
     unnotified: Sequence[UnnotifiedAlarms] = ()
     inactive: Sequence[InactiveContact] = ()
+    pairs: Sequence[PersonPair] = ()
     failing: Sequence[FailingDestination] = ()
     lacks_fallback: bool = False
     dangling: Sequence[DanglingReference] = ()
@@ -350,6 +354,7 @@ def problems(facts: HealthFacts) -> tuple[Problem, ...]:
     all_problems += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
     all_problems += [*_of_destinations(facts.failing), *map(inactive_contact_warning, facts.inactive)]
     all_problems += _of_dangling(facts.dangling)
+    all_problems += _of_pairs(facts.pairs)
     all_problems += [*_of_lost_failures(facts.lost), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
     return tuple(sorted(all_problems, key=lambda problem: SEVERITIES.index(problem.severity)))
 
@@ -396,6 +401,15 @@ NO_FALLBACK = Problem(
     "add a rota, or a mail server and an administrator's mail address, or set fallback in the notification settings",
 )
 """It is a warning because deployments wait for a healthy site, and one may be needed to fix it."""
+
+
+def _of_pairs(pairs: Sequence[PersonPair]) -> list[Problem]:
+    if not pairs:
+        return []
+    listed = ", ".join(f"{pair.contact_name} and the login {pair.login}" for pair in pairs[:MAX_LISTED_PAIRS])
+    others = f", and {len(pairs) - MAX_LISTED_PAIRS} more" if len(pairs) > MAX_LISTED_PAIRS else ""
+    todo = "join them, or mark them as two people, under People or with canopsis people pairs"
+    return [Problem("warning", "people", f"may exist twice: {listed}{others}", todo)]
 
 
 def inactive_contact_warning(contact: InactiveContact) -> Problem:

@@ -1,7 +1,7 @@
 """Finds the contacts whose user is disabled or deleted.
 
-A contact's user is the one in its field ``user``, or else the one whose name is the contact's id. A missing user counts
-as deleted only if ``user_contacts.mark_user_deleted`` saw it go, because it may be one that has not logged in yet.
+A missing user counts as deleted only if ``user_contacts.mark_user_deleted`` saw it go, because it may be one that has
+not logged in yet.
 The result changes only with the version of the contacts, so callers can cache it for as long as they cache those.
 """
 
@@ -13,7 +13,7 @@ from canopsis.core.notifications import notification_settings
 from canopsis.core.on_call import contact, rota, team
 from canopsis.core.on_call.inactive import InactiveContact, find_dependents
 from canopsis.core.rules import notification
-from canopsis.store import rules
+from canopsis.store import rules, user_contacts
 from canopsis.store.access import users
 from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.client import Store, store_errors
@@ -39,17 +39,19 @@ def find_in_use(db: Store, now: float) -> list[InactiveContact]:
 
 def _find(db: Store) -> list[InactiveContact]:
     with store_errors("reading contacts"):
-        fields = ["id", "rule.name", "rule.user", rules.DELETED_USER]
-        contacts = list(db[rules.COLLECTION].find({"kind": contact.KIND.name}, fields).sort("id"))
-        user_of = {contact["id"]: contact["rule"].get("user") or contact["id"] for contact in contacts}
-        accounts = db[users.COLLECTION].find({"_id": {"$in": list(user_of.values())}}, ["enabled"]) if contacts else ()
-        is_enabled = {account["_id"]: account.get("enabled", True) for account in accounts}
+        disabled = db[users.COLLECTION].distinct("_id", {"enabled": False, "source": {"$ne": users.TOOL}})
+        marked = {"kind": contact.KIND.name, rules.DELETED_USER: {"$gt": ""}}
+        deleted_user_of = {stored["id"]: stored[rules.DELETED_USER] for stored in db[rules.COLLECTION].find(marked)}
+        if not disabled and not deleted_user_of:
+            return []
+        recreated = db[users.COLLECTION].distinct("_id", {"_id": {"$in": list(deleted_user_of.values())}})
 
     inactive = []
-    for stored in contacts:
-        user, name = user_of[stored["id"]], stored["rule"].get("name") or stored["id"]
-        if user in is_enabled and not is_enabled[user]:
-            inactive.append(InactiveContact(stored["id"], name, user, "disabled"))
-        elif user not in is_enabled and stored.get(rules.DELETED_USER) == user:
-            inactive.append(InactiveContact(stored["id"], name, user, "deleted"))
+    candidates = {"$or": [{"rule.user": {"$in": disabled}}, {"id": {"$in": [*disabled, *deleted_user_of]}}]}
+    for person in user_contacts.read_contacts(db, candidates):
+        user, name = person.user_name, person.name or person.id
+        if user in disabled:
+            inactive.append(InactiveContact(person.id, name, user, "disabled"))
+        elif user not in recreated and deleted_user_of.get(person.id) == user:
+            inactive.append(InactiveContact(person.id, name, user, "deleted"))
     return inactive

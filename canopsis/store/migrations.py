@@ -27,6 +27,7 @@ from canopsis.store import (
     metrics,
     monitoring_gaps,
     notifications,
+    people,
     push,
     recent_changes,
     rules,
@@ -192,6 +193,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "sources of Prometheus and Grafana alerts keep their names", source_mappings.keep_first_mapping),
     (11, "rotas are recorded, so that later changes are notified", old_rotas.record_known_rotas),
     (11, "names of teams and people become their ids", respelling.migrate),
+    (11, "contacts are linked to the logins of the same people", people.link_certain_pairs),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

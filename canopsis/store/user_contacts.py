@@ -1,67 +1,83 @@
-"""Applies the changes of a user account to the notification contacts that are linked to it."""
+"""Finds the contacts of a login, links them to it, and applies its changes to them. Raises StoreError."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
 
+from msgspec import structs
 from pymongo.client_session import ClientSession
 
-from canopsis.core.on_call import contact
-from canopsis.core.on_call.addresses import ADDRESS
+from canopsis.core.on_call.contact import KIND, Contact
+from canopsis.core.people import links
+from canopsis.core.people.links import Login, PersonPair
+from canopsis.core.people.profile import Profile, follow_login
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InvalidRule, StoreError
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
-
-class Person(NamedTuple):
-    """The fields that are copied from a user account to its notification contacts."""
-
-    name: str
-    mail: str
+_MAX_ATTEMPTS = 5
 
 
-def of_user(db: Store, user: str) -> list[Document]:
-    """Return the contacts that are linked to a user. Raises StoreError."""
+def read_contacts(db: Store, condition: Document | None = None) -> list[Contact]:
+    contacts = []
     with store_errors("reading contacts"):
-        ids = db[rules.COLLECTION].distinct("id", {"kind": contact.KIND.name, "rule.user": user})
-    return list(rules.get_all(db, contact.KIND.name, ids).values())
+        for stored in db[rules.COLLECTION].find({"kind": KIND.name} | (condition or {}), ["rule"]):
+            with suppress(InvalidRule):
+                contacts.append(parse(Contact, stored["rule"]))
+    return sorted(contacts, key=lambda contact: contact.id)
+
+
+def of_user(db: Store, user: str) -> list[Contact]:
+    """Return the contacts of a login, the main one first."""
+    return links.find_contacts_of(user, read_contacts(db, {"$or": [{"rule.user": user}, {"id": user}]}))
 
 
 def find_own(db: Store, user: str) -> Document | None:
-    """Return the contact that is linked to a user, or else an unlinked one with their name as id. Raises StoreError."""
-    if linked := of_user(db, user):
-        return min(linked, key=lambda contact: (contact["id"] != user, contact["id"]))
-    namesake = rules.get(db, contact.KIND.name, user)
-    return None if namesake is None or namesake.get("user") else namesake
+    """Return the main contact of a login as it is stored."""
+    own = of_user(db, user)
+    return rules.get(db, KIND.name, own[0].id) if own else None
 
 
-def follow(db: Store, user: str, before: Person, after: Person) -> None:
-    """Apply a user's new name or address to their contacts. Values that were set by hand stay. Raises StoreError."""
-    for stored in of_user(db, user) if before != after else ():
-        old = rules.without_metadata(stored)
-        new = dict(old)
-        if after.name and old.get("name", "") == before.name:
-            new["name"] = after.name
-        # A removed or invalid address leaves the old one in place: an extra message is better than a missed one.
-        if ADDRESS.fullmatch(after.mail):
-            new["to"] = [after.mail if address == before.mail else address for address in old["to"]]
-            if channels := old.get("channels"):
-                new["channels"] = [
-                    channel | {"to": after.mail} if channel["to"] == before.mail else channel for channel in channels
-                ]
-        if new != old:
-            rules.put(db, rules.RuleUpdate(contact.KIND.name, new, author=user), stored["rev"])
+def find_pairs(db: Store, logins: Sequence[Login]) -> list[PersonPair]:
+    """Return the contacts and logins that are not linked, but may be one person."""
+    with store_errors("reading contacts"):
+        orphaned = db[rules.COLLECTION].distinct("id", {"kind": KIND.name, rules.DELETED_USER: {"$gt": ""}})
+    return links.find_pairs(read_contacts(db), logins, set(orphaned))
+
+
+def link(db: Store, contact_id: str, user: str, author: str) -> None:
+    update(db, contact_id, lambda contact: structs.replace(contact, user=user), author)
+
+
+def follow(db: Store, user: str, before: Profile, after: Profile) -> None:
+    """Apply a login's new name or address to its contacts."""
+    for index, contact in enumerate(of_user(db, user) if before != after else ()):
+        update(db, contact.id, partial(follow_login, before=before, after=after, is_main=index == 0), user)
+
+
+def update(db: Store, contact_id: str, change: Callable[[Contact], Contact], author: str) -> None:
+    """Change a contact if it exists, and try again after a concurrent change."""
+    for _ in range(_MAX_ATTEMPTS):
+        stored = rules.get(db, KIND.name, contact_id)
+        if stored is None:
+            return
+        old = parse(Contact, rules.without_metadata(stored))
+        new = change(old)
+        if new == old or rules.put(db, rules.update_of(KIND.name, new, author), stored["rev"]):
+            return
+    raise StoreError(f"writing the contact {contact_id}: too many concurrent changes; try again")
 
 
 def mark_user_deleted(db: Store, user: str, session: ClientSession) -> None:
     """Record on a user's contacts that the user is deleted, in the transaction that deletes it."""
-    of_this_user = {"kind": contact.KIND.name, "$or": [{"rule.user": user}, {"id": user}]}
-    is_linked_to_another = {"rule.user": {"$nin": [user, "", None]}}
-    db[rules.COLLECTION].update_many(
-        of_this_user | {"$nor": [is_linked_to_another]}, {"$set": {rules.DELETED_USER: user}}, session=session
-    )
+    own = {"kind": KIND.name, "id": {"$in": [contact.id for contact in of_user(db, user)]}}
+    db[rules.COLLECTION].update_many(own, {"$set": {rules.DELETED_USER: user}}, session=session)
 
 
 def invalidate_caches(db: Store, session: ClientSession | None = None) -> None:
     """Make every process reload the administrators and the contacts of inactive users. Call it after a user changes."""
-    rules.increment_version(db, contact.KIND.name, session)
+    rules.increment_version(db, KIND.name, session)

@@ -21,9 +21,10 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.core.references.fields import RoleId
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
+from canopsis.store import people
 from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import UserQuery
-from canopsis.store.access.users import MAX_ROLES, MAX_USER_NAME_LENGTH, NAME, NAMES, User
+from canopsis.store.access.users import MAX_FULL_NAME_LENGTH, MAX_ROLES, MAX_USER_NAME_LENGTH, NAME, NAMES, User
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 
@@ -50,7 +51,7 @@ class UserAccount(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     id: Annotated[str, _NAME]
     roles: Annotated[list[RoleId], _ROLES] = msgspec.field(default_factory=list)
     enabled: bool = True
-    full_name: Annotated[str, text("The person's name, or the account's purpose.", 200)] = ""
+    full_name: Annotated[str, text("The person's name, or the account's purpose.", MAX_FULL_NAME_LENGTH)] = ""
     mail: Annotated[str, text("The mail address.", 254)] = ""
     password: Annotated[str, _PASSWORD] = ""
 
@@ -75,7 +76,9 @@ class ShownUser(msgspec.Struct, kw_only=True):
     ]
     last_login: datetime | None
     rev: int
-    warnings: Annotated[list[str], msgspec.Meta(description="Names the tools that a disabled login cuts off.")]
+    warnings: Annotated[
+        list[str], msgspec.Meta(description="Names the tools and duties that rely on a disabled login.")
+    ]
 
 
 def _parse_user(sent: Mapping[str, Any]) -> UserAccount:
@@ -116,6 +119,14 @@ def _delete(db: Store, name: str, rev: int | None) -> bool:
     return done is not None and done.before is not None
 
 
+def _describe_loss(call: Call, account: Document) -> list[str]:
+    return call.ask(people.describe_loss_of_login, account, call.now)
+
+
+def _add_warnings(call: Call, account: Document) -> Document:
+    return account | {"warnings": [] if account["enabled"] else _describe_loss(call, account)}
+
+
 USERS = Crud(
     "/users",
     ItemLookup("user", "user_id", accounts.get),
@@ -129,7 +140,8 @@ USERS = Crud(
     parse=_parse_user,
     reading="admin",
     allow=_allow,
-    removal_warnings=accounts.describe_cut_off,
+    shown=_add_warnings,
+    removal_warnings=_describe_loss,
 )
 USERS.declare(resource)
 api_keys.declare(resource)

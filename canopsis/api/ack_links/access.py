@@ -22,7 +22,7 @@ from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call import contact, team
 from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.errors import CanopsisError, RequestError
-from canopsis.store import alarms, display_names, rules
+from canopsis.store import alarms, display_names, user_contacts
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
@@ -189,14 +189,15 @@ def _find_user(call: Call, link: AckLink) -> User | None:
     The account is found through the link's contact, or else by mail address if exactly one user has that address.
     Raises LinkError if the contact's user has been deleted.
     """
-    stored = call.ask(rules.get, contact.KIND.name, link.contact) if link.contact else None
-    if stored and (user := call.ask(users.get, stored.get("user") or link.contact)):
-        return user
-    if stored and stored.get("user"):
-        raise LinkError(HTTPStatus.FORBIDDEN, "recipient_deleted", name=stored["user"])
+    for person in call.ask(user_contacts.read_contacts, {"id": link.contact}) if link.contact else ():
+        user = call.ask(users.get, person.user_name)
+        if user is not None and not user.is_tool:
+            return user
+        if person.user:
+            raise LinkError(HTTPStatus.FORBIDDEN, "recipient_deleted", name=person.user)
     if "@" not in link.destination:
         return None
-    owners = [user for user in call.ask(users.listing) if user.mail.casefold() == link.destination.casefold()]
+    owners = [user for user in call.ask(users.list_people) if user.mail.casefold() == link.destination.casefold()]
     return owners[0] if len(owners) == 1 else None
 
 

@@ -26,7 +26,12 @@ _LOG_THROTTLE = LogThrottle()
 
 @dataclass(frozen=True, slots=True)
 class Person:
-    """A user as described by an external login provider. ``subject`` is the provider's permanent unique id for them."""
+    """A user as described by an external login provider.
+
+    Attributes:
+        subject: The provider's permanent unique id for them.
+        is_mail_verified: Whether the provider vouches for the address. A company's directory does.
+    """
 
     source: str
     subject: str
@@ -34,6 +39,7 @@ class Person:
     groups: frozenset[str] = frozenset()
     full_name: str = ""
     mail: str = ""
+    is_mail_verified: bool = True
 
 
 class Accounts:
@@ -66,6 +72,7 @@ class Accounts:
             subject=person.subject,
             full_name=person.full_name,
             mail=person.mail,
+            unverified_mail="" if person.is_mail_verified else person.mail,
             keys_until=users.key_deadline(time.time()),
         )
         user = self._ask(users.admit, wanted)

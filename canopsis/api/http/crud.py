@@ -161,7 +161,7 @@ class Crud(Generic[S, Q]):
     depths: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, int]] = _no_depths
     requires_id: bool = False
     warnings: Callable[[S], Sequence[str]] = lambda _sent: ()
-    removal_warnings: Callable[[Document], list[str]] = lambda _stored: []
+    removal_warnings: Callable[[Call, Document], list[str]] = lambda _call, _stored: []
 
     def declare(self, resource: Resource) -> None:
         """Register the list, read, create, update and delete endpoints on ``resource``."""
@@ -268,7 +268,7 @@ class Crud(Generic[S, Q]):
         if not call.ask(self.delete, key, stored["rev"] if is_conditional(request) else None):
             raise precondition_failed(request, "If-Match", "it has changed since you read it")
         call.changes["before"] = stored
-        return one(DeletedItem(key, warnings=self.removal_warnings(stored) or msgspec.UNSET))
+        return one(DeletedItem(key, warnings=self.removal_warnings(call, stored) or msgspec.UNSET))
 
     def read(self, call: Call, sent: Mapping[str, Any], existing: Document | None, *, strict: bool = True) -> S:
         """Fill in the omitted fields of a request body, then parse it. Raises InputError.

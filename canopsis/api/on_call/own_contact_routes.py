@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Annotated
 
 import msgspec
@@ -16,12 +15,11 @@ from canopsis.api.http.read_only import changed_fields
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.directory import directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
-from canopsis.api.on_call.contacts_routes import CONTACTS
-from canopsis.api.rules.crud import parse_storable_rule, stored_rule, stored_rules
+from canopsis.api.on_call.contacts_routes import CONTACTS, build_contact
+from canopsis.api.rules.crud import parse_storable_rule, stored_rules
 from canopsis.core.notifications.happenings import TEST
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.rule import BY_HAND
-from canopsis.core.on_call import team
 from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, OWN_FIELDS, Contact
 from canopsis.core.push import push_address
@@ -158,13 +156,9 @@ def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
         return parse(Contact, rules.without_metadata(stored)), stored
 
     user = call.ask(users.get, call.user)
-    if user is None or not ADDRESS.fullmatch(user.mail):
+    if user is None or user.is_tool or not ADDRESS.fullmatch(user.mail):
         raise RequestError(409, "Your account has no mail address. Ask an admin to add one, or to create your contact.")
-    contact_id = re.sub(r"[^A-Za-z0-9_.-]", "_", call.user)
-    # A contact with a team's id would take the pages for alarm:team away from that team.
-    if any(stored_rule(call, kind.name, contact_id) for kind in (KIND, team.KIND)):
-        raise RequestError(409, f"The id {contact_id} is already in use. Ask an admin to create your contact.")
-    return Contact(id=contact_id, name=user.full_name, to=[user.mail], user=call.user), None
+    return build_contact(call, user), None
 
 
 def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:

@@ -153,8 +153,8 @@ def list_people(call: Call) -> list[contact.Contact]:
 
 def own_contact_id(call: Call) -> str:
     """Return the id of the contact that is linked to the caller, or else the caller's name."""
-    linked = [contact["id"] for contact in call.ask(user_contacts.of_user, call.user)]
-    return linked[0] if linked and call.user not in linked else call.user
+    own = call.ask(user_contacts.of_user, call.user)
+    return own[0].id if own else call.user
 
 
 def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:

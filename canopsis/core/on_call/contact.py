@@ -41,9 +41,7 @@ class Contact(ConfigObject, kw_only=True):
 
     to: Annotated[list[ContactAddress], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
-    user: Annotated[
-        str, Meta(description="The user whose name and mail address this contact follows.", max_length=64)
-    ] = ""
+    user: Annotated[str, Meta(description="This person's login. Omit it to keep the current one.", max_length=64)] = ""
     timezone: Annotated[
         str, Meta(description="Where this person sleeps, such as Europe/Paris; empty: that of reports or rotas.")
     ] = ""

@@ -58,6 +58,12 @@ def get(db: Store, name: str) -> Document | None:
     return _to_api(document) if document else None
 
 
+def read_all(db: Store) -> dict[str, Document]:
+    """Return all users by name. Raises StoreError."""
+    with store_errors("reading users"):
+        return {document["_id"]: _to_api(document) for document in db[users.COLLECTION].find()}
+
+
 def facts_of(user: User) -> Document:
     """Return a user's fields for the API, without secrets: only whether a password is set, and the key names."""
     return {
@@ -126,9 +132,8 @@ def _find_connected_tools(stored: Document, user: User) -> list[str]:
 
 def _to_api(stored: Document) -> Document:
     user = users.read(stored)
-    shown = facts_of(user) | {
+    return facts_of(user) | {
         "connected_tools": _find_connected_tools(stored, user),
         "last_login": stored.get("last_login"),
         "rev": revision(stored),
     }
-    return shown | {"warnings": [] if user.enabled else describe_cut_off(shown)}

@@ -20,6 +20,8 @@ from pymongo.errors import DuplicateKeyError
 
 from canopsis.base.ids import new_id
 from canopsis.core.parameters import INVISIBLE_CHARACTERS
+from canopsis.core.people.links import Login
+from canopsis.core.people.profile import Profile
 from canopsis.core.references.fields import RoleId
 from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
@@ -61,6 +63,8 @@ MAX_ROLES = 50
 CONFIRMATION_DAYS = 30
 """How long the keys of an external user work after the provider has last confirmed that user."""
 
+MAX_FULL_NAME_LENGTH = 200
+
 MAX_USER_NAME_LENGTH = 64
 NAME = rf"^[^ {INVISIBLE_CHARACTERS}]([^{INVISIBLE_CHARACTERS}]*[^ {INVISIBLE_CHARACTERS}])?$(?!\n)"
 """The regular expression for a valid user name."""
@@ -95,6 +99,9 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
         moved_from: For a tool account that a migration made from a person's key, that person.
         keys_until: For a user of an external provider, the Unix time when their keys stop working, unless the provider
             confirms the user again.
+        provided_name, provided_mail: What the provider sent last. A value that is set here lasts until that changes.
+        unverified_mail: The provider's address, if the user may have chosen it freely.
+        distinct_from: The similar contacts that an administrator has declared to be somebody else.
     """
 
     name: str = msgspec.field(name="_id")
@@ -108,6 +115,25 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
     mail: str = ""
     moved_from: str = ""
     keys_until: float | None = None
+    provided_name: str = ""
+    provided_mail: str = ""
+    unverified_mail: str = ""
+    distinct_from: list[str] = msgspec.field(default_factory=list)
+
+    @property
+    def profile(self) -> Profile:
+        return Profile(self.full_name, self.mail)
+
+    def as_login(self) -> Login:
+        return Login(
+            id=self.name,
+            name=self.full_name,
+            mail=self.mail,
+            enabled=self.enabled,
+            is_mail_verified=self.mail != self.unverified_mail,
+            acts_everywhere=not {"operator", ADMINISTRATOR}.isdisjoint(self.roles),
+            distinct_from=self.distinct_from,
+        )
 
     @property
     def is_tool(self) -> bool:
@@ -169,6 +195,14 @@ def listing(db: Store) -> list[User]:
         return [read(document) for document in db[COLLECTION].find().sort("_id", ASCENDING)]
 
 
+def list_people(db: Store) -> list[User]:
+    return [user for user in listing(db) if not user.is_tool]
+
+
+def list_logins(db: Store) -> list[Login]:
+    return [user.as_login() for user in list_people(db)]
+
+
 def change(
     db: Store, name: str, wanted: Callable[[User | None], User | None], rev: int | None = None
 ) -> UserUpdate | None:
@@ -194,7 +228,7 @@ def change(
         else:
             _replace(db, document, new, session)
         _record_revocations(db, document, new, session)
-        if old is not None and new is None:
+        if old is not None and new is None and not old.is_tool:
             user_contacts.mark_user_deleted(db, name, session)
             db[slack_accounts.COLLECTION].delete_one({"user": name}, session=session)
             db[push.COLLECTION].delete_one({"_id": name}, session=session)
@@ -212,7 +246,7 @@ def change(
         sessions.end(db, name, bound_to=done.after.binding if done.after and done.after.enabled else None)
     if done is not None and done.after is None:
         views.delete_of(db, name)
-    if done is not None and done.before is not None and done.after is not None:
+    if done is not None and done.after is not None:
         _update_contacts(db, done.before, done.after)
     return done
 
@@ -252,9 +286,16 @@ def sources_of_key(stored: Document, key: AuthKey) -> list[str]:
     return list(stored.get("key_sources", {}).get(key.sha256, ()))
 
 
-def _update_contacts(db: Store, before: User, after: User) -> None:
-    old, new = (user_contacts.Person(user.full_name, user.mail) for user in (before, after))
-    user_contacts.follow(db, after.name, old, new)
+def _update_contacts(db: Store, before: User | None, after: User) -> None:
+    """Pass a change on to the user's contacts. Link a new user to the contact that is certainly the same person."""
+    if after.is_tool:
+        return
+    if before is not None:
+        user_contacts.follow(db, after.name, before.profile, after.profile)
+    elif after.mail:
+        for pair in user_contacts.find_pairs(db, list_logins(db)):
+            if pair.login == after.name and pair.doubt is None:
+                user_contacts.link(db, pair.contact, after.name, author=after.name)
 
 
 def read(document: Document) -> User:
@@ -311,11 +352,11 @@ def admit(db: Store, user: User) -> User | None:
 
     An existing user keeps their name, API keys and enabled flag. Raises StoreError.
     """
-    facts = {"roles": user.roles, "full_name": user.full_name, "mail": user.mail, "keys_until": user.keys_until}
-    kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts}
-    theirs = {"source": kept.pop("source"), "subject": kept.pop("subject")}
+    theirs = {"source": user.source, "subject": user.subject}
     with store_errors("writing users"):
         before = db[COLLECTION].find_one(theirs)
+        facts = _provided_facts(user, read(before) if before else None)
+        kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts | theirs}
         stored = before if before and all(before.get(name) == value for name, value in facts.items()) else None
         # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
         for _ in range(0 if stored else 2):
@@ -327,9 +368,25 @@ def admit(db: Store, user: User) -> User | None:
                 break
         if stored and (not before or _paging_facts(read(before)) != _paging_facts(read(stored))):
             user_contacts.invalidate_caches(db)
-    if before and stored:
-        _update_contacts(db, read(before), read(stored))
+    if stored:
+        _update_contacts(db, read(before) if before else None, read(stored))
     return read(stored) if stored else None
+
+
+def _provided_facts(provided: User, stored: User | None) -> Document:
+    """Return the fields that a login through a provider sets."""
+    facts: Document = {
+        "roles": provided.roles,
+        "keys_until": provided.keys_until,
+        "provided_name": provided.full_name,
+        "provided_mail": provided.mail,
+        "unverified_mail": provided.unverified_mail,
+    }
+    if stored is None or stored.provided_name != provided.full_name:
+        facts["full_name"] = provided.full_name
+    if stored is None or stored.provided_mail != provided.mail:
+        facts["mail"] = provided.mail
+    return facts
 
 
 def key_deadline(now: float) -> float:

@@ -13,6 +13,7 @@ from canopsis.api.auth.providers.oidc import OpenIdConnect
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import RequestError
+from canopsis.store import rules
 from canopsis.store.access.users import User
 from tests.servers.api.login_servers import CLIENT, SECRET, Issuer
 
@@ -130,6 +131,15 @@ class TestGoogle:
         issuer.person |= {"email_verified": "false", "preferred_username": "ann"}
         provider = make_provider(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
         assert login(issuer, provider).roles == ["reader"]
+
+    @pytest.mark.parametrize(
+        ("claim", "joins"), [({"email_verified": True}, True), ({"email_verified": False}, False), ({}, False)]
+    )
+    def test_only_a_verified_address_joins_a_person(self, issuer, database, db, claim, joins):
+        rules.put(db, rules.RuleUpdate("contact", {"id": "ann-lee", "to": [self.ANN]}))
+        issuer.person = {"sub": "1", "preferred_username": "ann", "email": self.ANN} | claim
+        login(issuer, make_provider(issuer, database, default_role="reader"))
+        assert rules.get(db, "contact", "ann-lee").get("user") == ("ann" if joins else None)
 
     def test_a_login_without_groups_is_denied_with_a_hint_about_default_role(self, issuer, database):
         status, text = refusal(issuer, make_provider(issuer, database))

@@ -124,7 +124,9 @@ class OpenIdConnect(RedirectLogin):
         groups = _groups(claims, self._settings.groups)
         # A subject id is unique only within its issuer.
         subject = f"{claims['iss']} {claims['sub']}" if claims["sub"] else ""
-        person = Person(self.source, subject, name, groups, full_name, mail)
+        # Some issuers let users type any address, and do not send email_verified at all.
+        is_mail_verified = claims.get("email_verified") in (True, "true") and mail == claims.get("email")
+        person = Person(self.source, subject, name, groups, full_name, mail, is_mail_verified)
         if not name:
             missing = f"neither {self._settings.name} nor a verified e-mail address"
             raise access_denied(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")

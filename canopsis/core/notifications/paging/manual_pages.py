@@ -23,6 +23,7 @@ from canopsis.core.notifications.paging.situation import Situation
 from canopsis.core.notifications.paging.updates import MAX_REMEMBERED_EVENTS
 from canopsis.core.notifications.recipients.directory import Directory, owners_of
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, ActiveRule, Escalation, Mode
+from canopsis.core.people.links import find_contacts_of
 from canopsis.core.status import WEIGHTS
 
 SECOND_AFTER = 300.0
@@ -149,7 +150,7 @@ def _is_for_others(request: PageRequest, situation: Situation) -> bool:
     directory = situation.directory
     audience = directory.audience(request.to, owners_of(situation.alert), situation.now)
     people = (directory.contacts.get(destination.contact) for destination in audience.responsible.values())
-    return request.kind == "page" and all((person.user or person.id) != request.author for person in people if person)
+    return request.kind == "page" and all(person.user_name != request.author for person in people if person)
 
 
 def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
@@ -209,7 +210,7 @@ def notify_assignees(situation: Situation) -> None:
             }
             for name, destination in audience.destinations.items():
                 person = directory.contacts.get(destination.contact)
-                is_author = person is not None and (person.user or person.id) == request.author
+                is_author = person is not None and person.user_name == request.author
                 # A message would open an incident in a pager.
                 if not is_author and name not in notified and name not in directory.tracking:
                     if notice.find_recipient(name) is None:
@@ -223,7 +224,7 @@ def _addresses_of(assignee: str, directory: Directory) -> list[str]:
         return [f"contact:{assignee}"]
     if assignee in directory.teams:
         return [f"team:{assignee}"]
-    return [f"contact:{contact.id}" for contact in directory.contacts.values() if contact.user == assignee]
+    return [f"contact:{contact.id}" for contact in find_contacts_of(assignee, directory.contacts.values())]
 
 
 def find_next_step(alarm_id: str, notices: Sequence[Notice], rules: Mapping[str, ActiveRule]) -> list[str]:

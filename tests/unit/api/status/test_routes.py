@@ -8,9 +8,10 @@ from canopsis.api.backend import readiness
 from canopsis.api.backend.interfaces import QueueDepth
 from canopsis.core.health import FailingDestination, Process, Queue, SilentSource, UnnotifiedAlarms
 from canopsis.core.on_call.inactive import Dependent, InactiveContact
+from canopsis.core.people.links import PersonPair
 from canopsis.core.role import Role
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, entities, fallback, inactive_contacts
+from canopsis.store import alarms, entities, fallback, inactive_contacts, people
 from canopsis.store.coordination import leases
 from canopsis.store.notifications import failures
 from tests.unit.api.api_fakes import Api
@@ -135,6 +136,13 @@ class TestStatus:
         ]
         assert status["healthy"]
         assert status["failing_destinations"] == 2
+
+    def test_people_who_may_exist_twice_are_a_warning(self):
+        api = working()
+        pair = PersonPair(contact="ann-lee", contact_name="Ann Lee", login="alee", login_name="", doubt="disabled")
+        api.database.answers[people.find_pairs] = lambda: [pair]
+        [problem] = api.get("/api/v1/status", "reader").json["data"][0]["problems"]
+        assert (problem["severity"], problem["what"]) == ("warning", "may exist twice: Ann Lee and the login alee")
 
     def test_a_site_whose_fallback_can_reach_nobody_has_a_warning(self):
         api = working()

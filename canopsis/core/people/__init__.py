@@ -1,0 +1,1 @@
+"""People: a contact and a login that belong together are one person."""
