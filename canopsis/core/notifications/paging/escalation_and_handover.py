@@ -293,7 +293,8 @@ class Escalator:
         page = self._counting_page(destination.name) or self._reuse_page(destination.name, step)
         if page is None:
             if step <= self._previous_step:
-                return "handover" if destination.via_rota else "problem"
+                is_handover = destination.via_rota and not self._was_on_call(destination.contact)
+                return "handover" if is_handover else "problem"
             return "escalation" if step else self.run.occasion
         if not self.run.escalates:
             needs_report = page.result is DeliveryResult.FAILED and self._has_alert_ended(page)
@@ -309,6 +310,11 @@ class Escalator:
         if self._is_back_for_good and page.at < self._situation.alarm.created:
             return "stayed_down"
         return self._flapping_occasion(page) if self.run.flapping else None
+
+    def _was_on_call(self, contact_id: str) -> bool:
+        """Whether a person was already responsible under another destination, as before their first channel."""
+        earlier = filter(None, map(self.notice.find_recipient, self.run.audience))
+        return any(recipient.contact == contact_id and recipient.via_rota for recipient in earlier)
 
     def _is_worse_than(self, page: Page) -> bool:
         if page.severity < self._severity:

@@ -1049,6 +1049,16 @@ def test_the_next_step_follows_at_once_if_no_channel_of_a_person_can_be_used():
     assert desk.open() + desk.wait(1) == ["a escalation > boss"]
 
 
+def test_a_first_channel_is_no_handover_to_somebody_who_is_already_on_call():
+    desk = Desk(rule(after=0, to=["rota:ops"]))
+    desk.open()
+    ann = Contact(id="ann", to=["ann@example.org"], channels=[Channel(to="pager")])
+    desk.directory = replace(DIRECTORY, contacts={**DIRECTORY.contacts, "ann": ann})
+    desk.now += MINUTE
+    assert desk.round(woken=["a"]) == ["a opened > pager"]
+    assert desk.messages[-1].context.occasion == "problem"
+
+
 def open_in_storm(desk: Desk, name: str, *, entity_id: str) -> AlarmChange:
     """Open an alarm under the cause ``sw``, as a worker does in a storm. Return its change without running a round."""
     times = dict.fromkeys(("created", "updated", "last_event"), desk.now)
