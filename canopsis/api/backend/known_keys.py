@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from cachetools import LRUCache
+from cachetools import TTLCache
 
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.backend.cache import LookupCache
@@ -15,15 +15,18 @@ from canopsis.store.access.key_sources import KnownKey
 
 _MAX_RECORDED = 10_000
 
+_RECORD_AGAIN_AFTER = 600.0
+"""Seconds after which a pair is written again, because a deleted source may go on sending."""
+
 
 class KnownKeys:
-    """Each process writes a pair of a key and a source once. Thread-safe."""
+    """Each process writes a pair of a key and a source only now and then. Thread-safe."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
         self._keys = LookupCache(lambda sha256: database.ask(key_sources.find, sha256))
         self._lock = threading.Lock()
-        self._recorded: LRUCache[tuple[str, str], bool] = LRUCache(_MAX_RECORDED)
+        self._recorded: TTLCache[tuple[str, str], bool] = TTLCache(_MAX_RECORDED, _RECORD_AGAIN_AFTER)
 
     def get(self, sha256: str) -> KnownKey | None:
         """Return the key with this hash, or None if the site does not know it. Raises StoreError."""

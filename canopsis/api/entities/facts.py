@@ -22,6 +22,7 @@ from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
 from canopsis.core.references.fields import PersonId, TeamId
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities
+from canopsis.store.access import key_sources
 from canopsis.store.entities import Entity, edits, plans
 from canopsis.store.entities.edits import EditOptions, EntityOutcome
 from canopsis.store.entities.plans import Plan
@@ -118,6 +119,8 @@ def delete_entity(call: Call) -> Response:
     edit = Edit(entity["_id"], "delete")
     _apply(call, _dependent_edits(call, edit))
     _apply_one(call, edit, entity)
+    if entity["type"] == "connector":
+        call.ask(key_sources.forget, [edit.id])
     call.changes["before"] = entity
     return one(DeletedItem(edit.id))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
@@ -18,6 +19,9 @@ from canopsis.store.mongo.query import Listing, Page, Query, build_filter, check
 
 _LIST = Listing(users.COLLECTION, {"id": "_id"}, "id", ("id",))
 _SEARCHED = ("_id", "full_name", "mail")
+
+_OWN_SOURCE = re.compile(r"connector:(canopsis[^/]*|Engine|console)/")
+"""Matches the sources of Canopsis's own commands, engines and console, which need no account of their own."""
 
 
 class UserQuery(Query, frozen=True):
@@ -124,7 +128,7 @@ def _find_connected_tools(stored: Document, user: User) -> list[str]:
     names: set[str] = set()
     for key in user.authkeys:
         if source_ids := users.sources_of_key(stored, key):
-            names.update(map(entity_label, source_ids))
+            names.update(entity_label(source_id) for source_id in source_ids if not _OWN_SOURCE.match(source_id))
         elif key.sha256 in stored.get("key_uses", {}):
             names.add(f"{user.name}/{key.id}")
     return sorted(names)

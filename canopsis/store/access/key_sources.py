@@ -45,11 +45,12 @@ def add(db: Store, sha256: str, source_id: str) -> None:
 
 
 def forget(db: Store, source_ids: Collection[str]) -> None:
-    """Remove these sources from every key that a user has."""
+    """Remove these sources from every key, also from the revoked ones."""
     with store_errors("forgetting the sources of keys"):
         for user in db[users.COLLECTION].find({"key_sources": {"$exists": True}}, ["key_sources"]):
             if removals := {f"key_sources.{sha256}": list(source_ids) for sha256 in user["key_sources"]}:
                 db[users.COLLECTION].update_one({"_id": user["_id"]}, {"$pullAll": removals})
+        db[revoked_keys.COLLECTION].update_many({}, {"$pullAll": {"sources": list(source_ids)}})
 
 
 def find(db: Store, sha256: str) -> KnownKey | None:
