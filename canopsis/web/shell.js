@@ -11,7 +11,7 @@ import { follow, link, route, screens, show } from "./base/route.js";
 import { useStore } from "./base/store.js";
 import { languages, number, t } from "./base/text.js";
 import { FindButton } from "./find/dialog.js";
-import { ask } from "./forms/ask.js";
+import { askForPassword, PASSWORD } from "./people/password.js";
 import { BottomBar, MainMenu, ScreenPicker, SectionMenu } from "./navigation.js";
 import { syncThisDevice } from "./push/subscription.js";
 import { SCREENS } from "./screens.js";
@@ -24,8 +24,6 @@ import { complain, Toast } from "./ui/toast.js";
 
 /** @typedef {import("./base/route.js").Screen} Screen */
 
-const PASSWORD = "/api/v1/me/password";
-
 screens.set(SCREENS);
 
 const loadList = () => import("./lists/list.js").then((found) => found.List);
@@ -34,8 +32,10 @@ export function Shell() {
   const state = useStore(route);
   const isPhone = useStore(phoneLayout);
   useStore(directory);
-  const open = SCREENS.filter((each) => may(operation("GET", each.path)) && (!each.right || me.value?.rights.includes(each.right)));
-  const shown = open.find((each) => each.name === (state.screen ?? "alarms")) ?? open[0];
+  const allowed = SCREENS.filter((each) => may(operation("GET", each.path)) && (!each.right || me.value?.rights.includes(each.right)));
+  const open = allowed.filter(({ name }) => !allowed.some((other) => other.replaces?.includes(name)));
+  const wanted = state.screen ?? "alarms";
+  const shown = open.find(({ name, replaces }) => name === wanted || replaces?.includes(wanted)) ?? open[0];
   const View = useView(shown);
   const unhandled = useUnhandledCount();
   useLayoutEffect(() => {
@@ -99,7 +99,6 @@ function useView(screen) {
 function Account() {
   const who = useStore(me);
   const { theme, language } = useStore(prefs);
-  const password = operation("POST", PASSWORD) ?? operation("PUT", PASSWORD);
   const speak = (/** @type {any} */ event) => {
     prefer({ language: event.currentTarget.value });
     location.reload();
@@ -111,7 +110,7 @@ function Account() {
     <label>${t("Language")}<select value=${language || document.documentElement.lang} onChange=${speak}>
       ${languages.map((each) => html`<option value=${each} lang=${each}>${new Intl.DisplayNames([each], { type: "language" }).of(each)}</option>`)}</select></label>
     <hr />
-    ${may(password) && html`<button onClick=${() => ask(t("Change password"), password?.body ?? {}, (given) => call(password?.method ?? "", PASSWORD, { body: given }), { button: t("Save") })}>${t("Change password")}</button>`}
+    ${may(operation("PUT", PASSWORD)) && html`<button onClick=${askForPassword}>${t("Change password")}</button>`}
     <button onClick=${() => logOut().catch(complain)}>${t("Log out")}</button>
     <button onClick=${() => logOut(true).catch(complain)}>${t("Log out everywhere")}</button>
     <hr /><a href=${address("/api/docs")}>${t("API documentation")}</a>

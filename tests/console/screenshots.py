@@ -68,7 +68,7 @@ def pictures_of_the_manual(site: ConsoleSite) -> dict[str, str]:
 def pictures_of_every_screen(site: ConsoleSite) -> dict[str, str]:
     screens = {name: f"/console?screen={name}" for name in SCREENS}
     details = {name: path for name, path in pictures_of_the_manual(site).items() if path not in screens.values()}
-    for name in ("runs", "runbooks", "jobs", "status-pages", "contacts", "notifications"):
+    for name in ("runs", "runbooks", "jobs", "status-pages", "people", "notifications"):
         first = site.web.get(f"/api/v1/{name}").json["data"][0]
         details[f"console-{name}"] = f"{screens[name]}&item={first.get('id') or first['_id']}"
     return screens | details

@@ -31,8 +31,9 @@ def day(page, name):
 
 def test_a_contact_and_a_rota_are_made_and_changed(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
-    admin.open("screen=contacts")
-    page.get_by_role("button", name="New").click()
+    admin.open("screen=people")
+    page.get_by_role("button", name="New forwarding contact").click()
+    dialog.get_by_label("Id *").fill("duty-cy")
     dialog.get_by_label("Name", exact=True).fill("Duty Cy")
     dialog.get_by_label("To *").fill("cy@example.org")
     dialog.get_by_role("button", name="Save").click()
@@ -123,17 +124,17 @@ def test_an_existing_user_joins_a_team_without_reentering_contact_details(admin,
         site.web.call("DELETE", f"{API}/{path}")
 
 
-def test_deleting_a_rota_member_warns_that_they_will_not_be_notified(admin, site):
+def test_disabling_a_rota_member_warns_that_they_will_not_be_notified(admin, site):
     assert site.web.post(f"{API}/users", {"id": "duty_ann"}, "admin").status == 201
     assert (
         site.web.post(f"{API}/rotas", ROTA | {"members": ["duty_ann"], "start": "2020-01-06T09:00"}, "admin").status
         == 201
     )
     page, warning = admin.page, admin.page.locator(".inactive-contacts")
-    admin.open("screen=users&item=duty_ann")
-    page.get_by_role("button", name="Delete").click()
+    admin.open("screen=people&item=duty_ann")
+    page.get_by_role("button", name="Let go").click()
     page.get_by_role("dialog").locator("button.main").click()
-    expect(warning).to_contain_text("Ann <b>Lee</b> is not notified: the user duty_ann is deleted.")
+    expect(warning).to_contain_text("Ann <b>Lee</b> is not notified: the user duty_ann is disabled.")
     warning.get_by_role("link", name="rota duty-ops").click()
     expect(page.get_by_role("table", name="On call now")).to_contain_text("Nobody")
     expect(page.get_by_role("region", name="Layers")).to_contain_text("Ann <b>Lee</b> (disabled, so skipped)")
@@ -189,8 +190,8 @@ def test_a_gap_is_shown_and_deleting_a_contact_offers_a_replacement(admin, site)
     admin.open(MARCH)
     expect(page.get_by_role("list", name="Readiness")).to_contain_text("Nobody is on call")
     admin.take_picture("on-call-readiness")
-    admin.open("screen=contacts&item=duty_ann")
-    page.get_by_role("button", name="Delete").click()
+    admin.open("screen=people&item=duty_ann")
+    page.get_by_role("button", name="Let go").click()
     expect(dialog).to_contain_text("rota duty-ops")
     dialog.get_by_label("Who takes over").select_option(label="Bo")
     admin.take_picture("on-call-removal")

@@ -164,7 +164,7 @@ const KIND_LABELS = [
   { kind: "rota", screen: "on-call", label: "rota {id}" },
   { kind: "absence", screen: "on-call", label: "the absence of {id}" },
   { kind: "team", screen: "teams", label: "team {id}" },
-  { kind: "contact", screen: "contacts", label: "contact {id}" },
+  { kind: "contact", screen: "people", label: "contact {id}" },
   { kind: "user", screen: "users", label: "user {id}" },
   { kind: "role", screen: "roles", label: "role {id}" },
   { kind: "notification-rule", screen: "notification-rules", label: "notification rule {id}" },

@@ -11,10 +11,11 @@ const OWN = ["screen", "item", "columns", "dense", "by", "board", "rotate", "mod
 
 /** @typedef {Record<string, string>} State */
 
-/** @typedef {{name: string, title: string, section: string, group?: string, path: string, help: string, create?: string, empty?: string, right?: string, columns?: string, load?: () => Promise<any>, form?: () => Promise<(schema: any) => any>, filter?: Record<string, string>}} Screen
+/** @typedef {{name: string, title: string, section: string, group?: string, path: string, help: string, create?: string, empty?: string, right?: string, replaces?: string[], columns?: string, load?: () => Promise<any>, form?: () => Promise<(schema: any) => any>, filter?: Record<string, string>}} Screen
  *   Screens of one `group` share a tab, or a heading under Settings;
  *   `filter` is what its list begins with; `help` is its page of the manual; `load` fetches its view, unless it is a plain list;
  *   `right` is needed besides that to read `path`; `create` is the title of the form for a new item; `empty` says what to do about an empty list;
+ *   `replaces` names the screens whose links lead here, and which are offered only to users who may not open this one;
  *   `form` fetches the function that makes the schema of its form, unless the generic one will do
  */
 

@@ -69,16 +69,19 @@ export function searchScreens(allowed, text) {
 
 /** @param {import("../base/directory.js").Directory} directory @param {Screen[]} allowed @param {string} text @returns {Group[]} */
 export function searchDirectory({ contacts, users, teams, rotas, receivers }, allowed, text) {
+  const linkedLogins = new Set(contacts.map((contact) => contact.user || contact.id));
+  const withoutContact = users.filter(({ id, source }) => source !== "tool" && !linkedLogins.has(id));
+  const loginScreen = allowed.some(({ name }) => name === "users") ? "users" : "people";
   /** @type {(screen: string, items: Item[]) => Result[]} */
   const toResults = (screen, items) =>
     items.map(({ id, name, full_name, description, mail, to = [] }) => ({
       name: name || full_name || id,
-      note: screen === "users" ? `${t("User")} ${id} ${mail}` : description || to.find((/** @type {string} */ each) => each.includes("@")),
+      note: mail !== undefined ? `${t("User")} ${id} ${mail}` : description || to.find((/** @type {string} */ each) => each.includes("@")),
       // A user with a team's scope sees its people only in the rotas.
       href: link(allowed.some((each) => each.name === screen) ? { screen, item: id } : { screen: "on-call" }),
     }));
   return [
-    { title: "People", results: [...toResults("contacts", contacts), ...toResults("users", users)] },
+    { title: "People", results: [...toResults("people", contacts), ...toResults(loginScreen, withoutContact)] },
     { title: "Teams", results: toResults("teams", teams) },
     { title: "Rotas", results: toResults("on-call", rotas) },
     { title: "Receivers", results: toResults("receivers", receivers) },

@@ -6,7 +6,6 @@ import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
-import { say } from "../ui/toast.js";
 
 /** @typedef {Record<string, any>} Item */
 
@@ -39,12 +38,6 @@ export function askToDelete(list, item, remove) {
 }
 
 const cutOffText = () => t("Without this login, these tools are cut off. Give each its own account under Tools.");
-
-/**
- * Names the tools that a disabled login has cut off.
- * @param {Item} user
- */
-export const reportCutOff = (user) => say({ text: cutOffText(), details: user.connected_tools, bad: true });
 
 /** @param {{list: string, name: string, ids: string[], needsReplacement: boolean, tools?: string[], title?: string}} item @param {() => Promise<unknown>} remove */
 async function askToRemove({ list, name, ids, needsReplacement, tools = [], title = t("Delete {id}?", { id: name }) }, remove) {

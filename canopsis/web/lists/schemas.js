@@ -1,5 +1,5 @@
 /** The forms of contacts, teams and mail servers. They ask for what is usual, and fold the rest away. */
-import { loadDirectory, unusedId } from "../base/directory.js";
+import { loadDirectory } from "../base/directory.js";
 import { valuesInUse } from "../rules/inventory.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -7,7 +7,6 @@ import { valuesInUse } from "../rules/inventory.js";
 export const MORE_OPTIONS = { title: "More options", shownWith: [] };
 
 const HELP = {
-  contactId: { label: "A name for scripts and files; empty: made from the name." },
   name: { label: "As it appears in messages and on screens." },
   to: { label: "A mail address, or a receiver such as a phone." },
 };
@@ -28,17 +27,8 @@ export function withUsualFirst(schema, usual) {
 /** @type {Record<string, (schema: Schema) => Promise<Schema>>} by the path of their list */
 export const SCHEMAS = {
   "/api/v1/contacts": async (schema) => {
-    const { contacts } = await loadDirectory();
-    const usual = {
-      name: { description: HELP.name.label },
-      to: { description: HELP.to.label },
-      id: { description: HELP.contactId.label, "x-folded": MORE_OPTIONS },
-    };
-    const complete = (/** @type {Record<string, any>} */ contact) => ({
-      id: unusedId(contact.name ?? contact.to[0], contacts),
-      ...contact,
-    });
-    return { ...withUsualFirst(schema, usual), required: ["to"], "x-complete": complete };
+    const usual = { id: {}, name: { description: HELP.name.label }, to: { description: HELP.to.label } };
+    return withUsualFirst(schema, usual);
   },
 
   "/api/v1/teams": async (schema) => {

@@ -12,7 +12,7 @@ import { complain, say } from "../ui/toast.js";
 import { canCheckConnection, runTest, testSavedItem, withTestChoice } from "./connection_test.js";
 import { Delivery } from "./delivery.js";
 import { Facts } from "./facts.js";
-import { askToDelete, reportCutOff } from "./removal.js";
+import { askToDelete } from "./removal.js";
 import { formOf } from "./rules.js";
 import { trying } from "./trial.js";
 
@@ -59,8 +59,9 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   const place = placeOf(one, id);
   const save = async (/** @type {Item} */ { sendsTest, ...given }) => {
     const { data } = await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
-    after(t("{id} saved", { id: labelOf(data[0], id) }));
-    if (data[0].connected_tools && data[0].warnings?.length) reportCutOff(data[0]);
+    const saved = t("{id} saved", { id: labelOf(data[0], id) });
+    after(saved);
+    if (data[0].connected_tools && data[0].warnings?.length) say({ text: saved, details: data[0].warnings, bad: true });
     else reportWarnings(data[0]);
     testSavedItem(path, { ...given, id }, sendsTest);
   };

@@ -1,11 +1,10 @@
 /** Warnings about the people whose user is disabled or deleted, while rotas, teams or rules still name them. */
 import { ITEM_KINDS } from "../base/directory.js";
-import { html, useState } from "../base/html.js";
+import { html } from "../base/html.js";
 import { usePage } from "../base/loading.js";
 import { labelOf } from "../base/references.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
-import { List } from "../lists/list.js";
 
 /** @typedef {{kind: string, id: string}} Dependent */
 /** @typedef {{name: string, user: string, state: string, used_by: Dependent[]}} InactiveContact */
@@ -31,13 +30,4 @@ function warning(contact) {
       html`${index ? ", " : " "}<a href=${link({ screen: ITEM_KINDS[kind].screen, item: id })} onClick=${follow}>${ITEM_KINDS[kind].text(labelOf(kind, id))}</a>`,
   );
   return html`<li><b>${cause}</b> ${t("This affects:")}${links}<p>${t("Replace the contact there, or restore the user.")}</p></li>`;
-}
-
-/**
- * The list of users. Disabling or deleting one shows at once what relies on that person.
- * @param {{screen: import("../base/route.js").Screen}} props
- */
-export function Users({ screen }) {
-  const [changes, setChanges] = useState(0);
-  return html`<${InactiveContacts} key=${changes} /><${List} screen=${screen} changed=${() => setChanges((count) => count + 1)} />`;
 }

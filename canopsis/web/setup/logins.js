@@ -1,43 +1,43 @@
-/** Gives the people that the checklist adds a login. */
-import { post, Problem } from "../base/api.js";
+/** Makes the passwords of new logins, and shows them once. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
+import { Form } from "../forms/form.js";
 import { open } from "../ui/dialog.js";
 
-/** @typedef {{name: string, id: string, password: string, error?: string}} Login */
-
-export const USERS = "/api/v1/users";
+/** @typedef {{name: string, id: string, password: string}} Login */
 
 /** 32 characters that are hard to confuse, so each stands for five random bits. */
 const ALPHABET = "abcdefghijkmnpqrstuvwxyz23456789";
 const PASSWORD_LENGTH = 20;
 
-const makePassword = () =>
+export const makePassword = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(PASSWORD_LENGTH)), (byte) => ALPHABET[byte % ALPHABET.length]).join("");
 
 /**
- * Creates an operator with the id of a contact, which links the two.
- * @param {Record<string, any>} contact @returns {Promise<Login>}
+ * Opens a form, and afterwards shows the passwords of the logins that it has created.
+ * @param {string} title @param {import("../base/document.js").Schema} schema
+ * @param {(given: Record<string, any>) => Promise<Login[]>} act
+ * @param {{value?: Record<string, any>, logins?: Login[]}} [options] `logins` are shown even if the form is cancelled
  */
-export async function createLogin({ id, name, to: [mail] }) {
-  const login = { name: name || mail, id, password: makePassword() };
-  try {
-    await post(USERS, { id, full_name: name, mail, roles: ["operator"], password: login.password });
-    return login;
-  } catch (error) {
-    if (!(error instanceof Problem)) throw error;
-    return { ...login, error: error.message };
-  }
+export function askWithLogins(title, schema, act, { value, logins = [] } = {}) {
+  let created = logins;
+  const save = async (/** @type {Record<string, any>} */ given) => {
+    created = await act(given);
+  };
+  open(title, (close) => {
+    const done = () => (created.length ? showLogins(created) : close());
+    return html`<${Form} schema=${schema} act=${save} done=${done} value=${value} button=${t("Save")} />`;
+  });
 }
 
 /** @param {Login[]} logins */
-export function showLogins(logins) {
-  const row = (/** @type {Login} */ { name, id, password, error }) =>
-    html`<tr><td>${name}</td><td>${id}</td><td>${error ? html`<span class="error">${error}</span>` : html`<code>${password}</code>`}</td></tr>`;
+function showLogins(logins) {
+  const row = (/** @type {Login} */ { name, id, password }) =>
+    html`<tr><td>${name}</td><td>${id}</td><td><code>${password}</code></td></tr>`;
   open(
     t("New logins"),
     (close) => html`<div class="logins"><p>${t("Give each person their password now. It will not be shown again.")}</p>
-      <table><thead><tr>${[t("Person"), t("User"), t("Password")].map((title) => html`<th scope="col">${title}</th>`)}</tr></thead>
+      <table><thead><tr>${[t("Person"), t("Login"), t("Password")].map((title) => html`<th scope="col">${title}</th>`)}</tr></thead>
         <tbody>${logins.map(row)}</tbody></table>
       <footer><button class="main" onClick=${close}>${t("Done")}</button></footer></div>`,
   );

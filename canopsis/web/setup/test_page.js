@@ -51,7 +51,7 @@ export function TestPage({ close }) {
 function settingOf(destination, rule) {
   if (!destination) return { screen: "notification-rules", item: rule };
   if (destination.includes("@")) return { screen: "mail-servers", item: "default" };
-  if (/^(push|slack):/.test(destination)) return { screen: "contacts", item: destination.split(":")[1] };
+  if (/^(push|slack):/.test(destination)) return { screen: "people", item: destination.split(":")[1] };
   return { screen: "receivers", item: destination.split("/")[0] };
 }
 

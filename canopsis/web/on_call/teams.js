@@ -1,24 +1,16 @@
-/** The lists of contacts and of teams. */
-import { contactName, loadDirectory, recipientsInWords, useDirectory } from "../base/directory.js";
+/** The list of teams. */
+import { contactName, loadDirectory, useDirectory } from "../base/directory.js";
 import { html } from "../base/html.js";
 import { List } from "../lists/list.js";
-import { OwnShifts } from "./exchange.js";
 
 /** @typedef {{screen: import("../base/route.js").Screen}} Props */
 
 /** @type {import("../lists/table.js").Cells} */
 const CELLS = {
   name: ({ id, name }) => name || id,
-  to: ({ to }) => recipientsInWords(to),
   members: ({ members = [] }) => members.map(contactName).join(", "),
   manager: ({ manager }) => manager && contactName(manager),
 };
-
-/** @param {Props} props */
-export function Contacts({ screen }) {
-  useDirectory();
-  return html`<${List} screen=${screen} cells=${CELLS} about=${OwnShifts} changed=${loadDirectory} />`;
-}
 
 /** @param {Props} props */
 export function Teams({ screen }) {
