@@ -125,9 +125,9 @@ def test_making_a_contact_of_a_user_returns_the_one_that_exists(site, contact_id
 def test_an_editor_of_contacts_cannot_reach_a_login_with_more_rights(site, method, path, body):
     site.add_role("editor", ["contacts:*"], [])
     apply(site, BOB, {"kind": "contact", "id": "boss", "user": "some-admin", "to": ["boss@example.org"]})
-    before = admin(site, "GET", "/people")
+    before = admin(site, "GET", "/contacts")
     assert site.call(method, path, body, "editor").status == 403
-    assert admin(site, "GET", "/people") == before
+    assert admin(site, "GET", "/contacts") == before
 
 
 @pytest.mark.usefixtures("ann")
@@ -252,7 +252,7 @@ def test_only_real_sources_that_still_exist_are_cut_off_with_a_login(site):
     for source in ("canopsis/smoke", "Engine/engine", "nagios/old", "nagios/new"):
         key_sources.add(site.db, "hash", f"connector:{source}")
     site.db.entities.insert_one({"_id": "connector:nagios/old", "type": "connector", "rev": 1})
-    admin(site, "DELETE", "/entities/connector:nagios/old")
+    admin(site, "DELETE", "/entities/connector:nagios%2Fold")
     assert admin(site, "GET", "/users/root")[0]["connected_tools"] == ["nagios/new"]
 
 
