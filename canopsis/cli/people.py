@@ -88,33 +88,33 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return parse.parse_args(argv)
 
 
-def _list(api: Api, _args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("GET", _PEOPLE)
+def _list(api: Api, _args: argparse.Namespace) -> list[Any]:
+    return list(api.data("GET", _PEOPLE))
 
 
-def _add(api: Api, args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("POST", _PEOPLE, _encode_change(args))
+def _add(api: Api, args: argparse.Namespace) -> list[Any]:
+    return list(api.data("POST", _PEOPLE, _encode_change(args)))
 
 
-def _change(api: Api, args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("PATCH", _path_of(args), _encode_change(args))
+def _change(api: Api, args: argparse.Namespace) -> list[Any]:
+    return list(api.data("PATCH", _path_of(args), _encode_change(args)))
 
 
-def _leave(api: Api, args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("POST", f"{_path_of(args)}/leave", json.dumps({"replacement": args.replacement}).encode())
+def _leave(api: Api, args: argparse.Namespace) -> list[Any]:
+    return list(api.data("POST", f"{_path_of(args)}/leave", json.dumps({"replacement": args.replacement}).encode()))
 
 
-def _delete(api: Api, args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("DELETE", _path_of(args))
+def _delete(api: Api, args: argparse.Namespace) -> list[Any]:
+    return list(api.data("DELETE", _path_of(args)))
 
 
-def _list_pairs(api: Api, _args: argparse.Namespace) -> Sequence[Any]:
-    return api.data("GET", _PAIRS)
+def _list_pairs(api: Api, _args: argparse.Namespace) -> list[Any]:
+    return list(api.data("GET", _PAIRS))
 
 
-def _decide(api: Api, args: argparse.Namespace) -> Sequence[Any]:
+def _decide(api: Api, args: argparse.Namespace) -> list[Any]:
     decision = {"contact": args.contact, "login": args.login, "same": args.verb == "join"}
-    return api.data("POST", _PAIRS, json.dumps(decision).encode())
+    return list(api.data("POST", _PAIRS, json.dumps(decision).encode()))
 
 
 def _path_of(args: argparse.Namespace) -> str:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from datetime import UTC
+from datetime import UTC, datetime
 from math import inf
 from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.on_call.absences import Absence
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
@@ -27,7 +26,8 @@ class PersonDuty(msgspec.Struct, frozen=True, kw_only=True):
     def describe(self) -> str:
         if self.start is None or self.stop is None:
             return f"takes turns in the rota {self.name}"
-        period = f"from {format_time(self.start, UTC)} to {format_time(self.stop, UTC)}"
+        start, stop = (datetime.fromtimestamp(moment, UTC) for moment in (self.start, self.stop))
+        period = f"from {start:%a %d %b %H:%M} UTC to {stop:%a %d %b %H:%M} UTC"
         if self.kind == "override":
             return f"has an override in the rota {self.name} {period}"
         return f"stands in for {self.name} {period}"

@@ -19,14 +19,14 @@ export const makePassword = () =>
  * @param {(given: Record<string, any>) => Promise<Login[]>} act
  * @param {{value?: Record<string, any>, logins?: Login[]}} [options] `logins` are shown even if the form is cancelled
  */
-export function askWithLogins(title, schema, act, { value, logins = [] } = {}) {
-  let created = logins;
+export function askWithLogins(title, schema, act, options = {}) {
+  let created = options.logins ?? [];
   const save = async (/** @type {Record<string, any>} */ given) => {
     created = await act(given);
   };
   open(title, (close) => {
     const done = () => (created.length ? showLogins(created) : close());
-    return html`<${Form} schema=${schema} act=${save} done=${done} value=${value} button=${t("Save")} />`;
+    return html`<${Form} schema=${schema} act=${save} done=${done} value=${options.value} button=${t("Save")} />`;
   });
 }
 
