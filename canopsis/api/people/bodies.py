@@ -52,7 +52,7 @@ class Departure(msgspec.Struct, forbid_unknown_fields=True):
 class PairDecision(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Says whether a contact and a login are one person."""
 
-    contact: Annotated[ContactId, Meta(min_length=1, max_length=255)]
+    contact: Annotated[str, Meta(description="The `contact` of a pair.", min_length=1, max_length=64)]
     login: Annotated[str, Meta(min_length=1, max_length=MAX_USER_NAME_LENGTH)]
     same: Annotated[bool, Meta(description="True joins them. False stops listing them as a pair.")]
 

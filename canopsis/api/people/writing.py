@@ -12,12 +12,13 @@ from canopsis.api.access.users_routes import USERS, UserAccount
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.on_call.contacts_routes import CONTACTS, build_contact, link_contact
-from canopsis.api.on_call.replacement import replace_everywhere
 from canopsis.api.people.bodies import LoginChange, PersonChange
+from canopsis.api.references.replacement import replace_everywhere
 from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.people.names import make_id, may_be_same_name, split_name
 from canopsis.core.people.profile import Profile, has_mail, list_mails, move_mail
+from canopsis.core.references.fields import CONTACT
 from canopsis.errors import InputError, RequestError
 from canopsis.store import inactive_contacts, people, user_contacts
 from canopsis.store.access import accounts, users
@@ -80,7 +81,7 @@ def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contac
     account = _build_account(call, record, change, profile)
     if account is not None:
         require_right(call, "users:update" if stored_account else "users:create")
-        USERS.allow(call, account, stored_account)
+        USERS.check(call, account, stored_account)
 
     contact = _build_contact(call, record, change, profile, needs_contact=needs_contact)
     if contact is not None and account is not None and record.user is None:
@@ -90,7 +91,7 @@ def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contac
     if contact is not None:
         require_right(call, "contacts:update" if stored_contact else "contacts:create")
         contact = CONTACTS.read(call, msgspec.to_builtins(contact), stored_contact)
-        CONTACTS.allow(call, contact, stored_contact)
+        CONTACTS.check(call, contact, stored_contact)
 
     # The contact comes first, because a change of the login is passed on to it and would outdate its revision.
     inner = replace(call, changes={})
@@ -156,7 +157,7 @@ def _build_account(call: Call, record: PersonRecord, change: PersonChange, profi
     if "password" in wanted and user.source != "local":
         problem = f"the provider {user.source} manages this password"
         raise InputError("login.password", "", "no password", problem=problem, advice="Change it there")
-    return USERS.read(call, wanted, None)
+    return USERS.read(call, wanted, accounts.facts_of(user))
 
 
 def _build_new_account(call: Call, record: PersonRecord, login: LoginChange, profile: Profile) -> UserAccount:
@@ -188,7 +189,7 @@ def disable_login(call: Call, record: PersonRecord) -> None:
 def hand_over(call: Call, record: PersonRecord, replacement: str) -> None:
     """Put another contact in every place that names this person."""
     for contact in _list_contacts(call, record):
-        replace_everywhere(replace(call, changes={}), contact.id, replacement)
+        replace_everywhere(replace(call, changes={}), CONTACT, contact.id, replacement)
 
 
 def delete(call: Call, record: PersonRecord) -> list[str]:
@@ -196,12 +197,12 @@ def delete(call: Call, record: PersonRecord) -> list[str]:
     contacts = [call.ask(CONTACTS.thing.get, contact.id) for contact in _list_contacts(call, record)]
     for stored in contacts:
         require_right(call, "contacts:delete")
-        CONTACTS.allow(call, None, stored)
+        CONTACTS.check(call, None, stored)
 
     warnings = []
     if record.user is not None and (account := call.ask(accounts.get, record.user.name)):
         require_right(call, "users:delete")
-        USERS.allow(call, None, account)
+        USERS.check(call, None, account)
         call.ask(USERS.delete, account["id"], None)
         warnings = accounts.describe_cut_off(account)
     for stored in filter(None, contacts):
@@ -248,4 +249,4 @@ def _merge(call: Call, other: Contact, *, into: str) -> None:
     CONTACTS.store(call, CONTACTS.read(call, msgspec.to_builtins(merged), stored), stored["rev"], stored)
     # A contact that is not paged cannot take over.
     if into not in call.ask(inactive_contacts.find_ids):
-        replace_everywhere(call, other.id, into)
+        replace_everywhere(call, CONTACT, other.id, into)

@@ -1,5 +1,4 @@
 /** The forms of contacts, teams and mail servers. They ask for what is usual, and fold the rest away. */
-import { loadDirectory } from "../base/directory.js";
 import { valuesInUse } from "../rules/inventory.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */

@@ -178,10 +178,11 @@ def test_disabling_or_deleting_a_login_names_what_relies_on_the_person(site):
 
 @pytest.mark.usefixtures("ann")
 def test_letting_somebody_go_disables_the_login_even_if_the_replacement_is_wrong(site):
+    site.db[users.COLLECTION].update_one({"_id": "some-operator"}, {"$push": {"roles": "deleted-long-ago"}})
     response = site.call("POST", "/people/ann-lee/leave", {"replacement": "nobody"}, "admin")
     assert (response.status, users.get(site.db, "some-operator").enabled) == (400, False)
     assert "The login is disabled" in response.json["detail"]
-    [left] = admin(site, "POST", "/people/ann-lee/leave", {"replacement": "bob"})
+    [left] = admin(site, "POST", "/people/ann-lee/leave", {"replacement": "Bob Durand"})
     assert (left["paged"], left["duties"], admin(site, "GET", "/rotas/ops")[0]["members"]) == (False, [], ["bob"])
 
 
