@@ -42,10 +42,8 @@ def test_names_become_ids_also_in_open_alarms_and_the_rest_is_listed(company):
 
     dangling = find_dangling(company.db, company.engines.now, index_rights(["alarms:read", "alarms:act"]))
     assert [problem.text() for problem in problems(HealthFacts(dangling=dangling))] == [
-        "report schedule: team names the team Databses, which does not exist; "
-        "did you mean Databases?",
-        "role: rights[1] names the right alrams:act, which does not exist; "
-        "did you mean alarms:act?",
+        "report schedule: team names the team Databses, which does not exist; did you mean Databases?",
+        "role: rights[1] names the right alrams:act, which does not exist; did you mean alarms:act?",
     ]
     company.require("PATCH", "/report-schedules/weekly", {"every": "month"})
 

@@ -211,8 +211,8 @@ def test_the_fallback_is_paged_when_a_rule_reaches_nobody(site):
     site.rule(to=["alarm:team"])
     site.check(2)
     assert (site.run(6), site.alarm()["unnotified"]["reason"]) == ([], "unknown")
-    site.save("notification-settings", "default", fallback=["third"])
-    assert (site.run(1), site.alarm()["unnotified"]) == (["third web/disk opened"], None)
+    site.save("notification-settings", "default", fallback=["ann@example.org"])
+    assert (site.run(1), site.alarm()["unnotified"]) == (["ann@example.org web/disk opened"], None)
 
 
 def test_cascading_failures_send_one_page_for_the_topmost_root_cause(site):
