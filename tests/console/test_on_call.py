@@ -21,7 +21,7 @@ def _contacts(site):
     for key, name in PEOPLE.items():
         assert site.web.post(f"{API}/contacts", {"id": key, "name": name, "to": ["alarm:owner"]}, "admin").status == 201
     yield
-    for path in ("rotas/duty-ops", *(f"contacts/{contact}" for contact in ("duty-cy", *PEOPLE))):
+    for path in ("rotas/duty-ops", "users/duty_ann", *(f"contacts/{contact}" for contact in ("duty-cy", *PEOPLE))):
         site.web.call("DELETE", f"{API}/{path}")
 
 

@@ -106,7 +106,7 @@ def test_a_new_password_is_typed_twice_and_confirmed(browser, site):
         expect(dialog.get_by_role("alert")).to_contain_text("differ")
         fields.last.fill("a new password")
         dialog.get_by_role("button", name="Save").click()
-        expect(page.get_by_role("status")).to_have_text("Your password is changed. Log in with the new one.")
+        expect(page.locator(".login")).to_contain_text("Your password is changed. Log in with the new one.")
     assert (
         site.web.call("POST", f"{API}/login", None, {"username": "typist", "password": "a new password"}).status == 200
     )

@@ -39,5 +39,6 @@ export function Pairs({ decided }) {
           <button onClick=${() => decide(false)}>${t("Two people")}</button></div>`
       }</li>`;
   };
-  return html`<ul class="problems people-pairs" aria-label=${t("People who may exist twice")} tabindex="0">${pairs.map(row)}</ul>`;
+  return html`<section class="people-pairs" aria-label=${t("People who may exist twice")} tabindex="0">
+    <ul class="problems">${pairs.map(row)}</ul></section>`;
 }
