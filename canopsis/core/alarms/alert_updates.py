@@ -20,7 +20,7 @@ from canopsis.core.alarms.alarm import (
     RecoveredSnooze,
     SnoozeMark,
 )
-from canopsis.core.alarms.alerts import combined_tags, firing_alerts, is_repeat_of, rank_priority, worst
+from canopsis.core.alarms.alerts import combined_tags, combined_teams, firing_alerts, is_repeat_of, rank_priority, worst
 from canopsis.core.alarms.change import Draft, speaker, truncate_message
 from canopsis.core.alarms.labels import combined_labels, find_by_labels
 from canopsis.core.status import WEIGHTS
@@ -189,6 +189,7 @@ def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None
         elif draft.now_has(kind) is None and (kind not in lacking or kind in alarm.with_cause):
             alerts = [alert.without_mark(kind) for alert in alerts]
     draft.set(alerts=alerts, alert_labels=combined_labels(alerts, alarm.alert_labels))
+    draft.set(alert_teams=combined_teams([*alarm.alerts, *alerts], alarm.alert_teams))
     if alerts:
         draft.set(tags=list(dict.fromkeys((*combined_tags(alerts), *alarm.entity_tags))))
 

@@ -26,6 +26,7 @@ OWN_FIELDS = frozenset({"tags", "team", "connector", "connector_name"})
 """The searchable fields in which an alert can differ from its alarm."""
 
 MAX_ALARM_TAGS = 4 * MAX_TAGS
+MAX_ALERT_TEAMS = 200
 
 _NUMBERED_PRIORITY = re.compile(r"(?:p|sev)?([0-5])")
 _PRIORITY_NUMBERS = {"disaster": 0, "critical": 1, "high": 2, "error": 2, "average": 3, "medium": 3, "moderate": 3}
@@ -46,6 +47,14 @@ def worst(alerts: Sequence[Alert]) -> Alert | None:
 
 def combined_tags(alerts: Iterable[Alert]) -> list[str]:
     return list(dict.fromkeys(tag for alert in alerts for tag in alert.tags))[:MAX_ALARM_TAGS]
+
+
+def combined_teams(alerts: Sequence[Alert], previous: list[str] | None) -> list[str] | None:
+    """Add the teams of the firing alerts to those that an alarm has had before."""
+    if not alerts:
+        return previous
+    teams = [*(previous or ()), *(alert.team for alert in alerts if alert.team)]
+    return list(dict.fromkeys(teams))[:MAX_ALERT_TEAMS]
 
 
 def source_tags(alarm: Alarm) -> list[str]:

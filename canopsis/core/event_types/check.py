@@ -14,7 +14,7 @@ from canopsis.core.alarms.alert_updates import (
     reported_alerts,
     store_alerts,
 )
-from canopsis.core.alarms.alerts import firing_alerts, source_tags, worst
+from canopsis.core.alarms.alerts import combined_teams, firing_alerts, source_tags, worst
 from canopsis.core.alarms.change import (
     Change,
     Draft,
@@ -145,6 +145,7 @@ def open_alarm(event: Check, now: float) -> Change | None:
         now,
         alerts=alerts,
         alert_labels=combined_labels(alerts, None),
+        alert_teams=combined_teams(alerts, None),
         business_service=read_service_report(event),
     )
 
