@@ -113,6 +113,7 @@ def _add_company(
     demo.add_history(db, past, checked, now - story.HISTORY_SECONDS)
     demo.add_metrics(db, story.past_metrics(now))
     span = Period(int(now) - story.HISTORY_SECONDS, int(now))
+    demo.backdate_rotas(db, record.ids_of("rota"), span.start)
     demo.add_report_activity(db, reports.past_activity(paged, span, reading.settings(db)), span.start)
     report(f"added {len(past):,} alarms of the last {story.HISTORY_SECONDS // story.DAY} days")
 

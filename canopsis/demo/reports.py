@@ -11,6 +11,7 @@ from canopsis.core.entities.entity import id_of
 from canopsis.core.lifecycle.alert import published_fields
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.shift_record import build_version
 from canopsis.core.on_call.shifts import on_call
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages
 from canopsis.core.reports.report_settings import ReportSettings
@@ -33,6 +34,7 @@ def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSetting
     """
     rotas, contacts = _demo_items("rota", Rota, span.stop), _demo_items("contact", Contact, span.stop)
     pages = list(_pages(alarms, rotas))
+    versions = [build_version(rota, contacts, [], since=0, until=span.stop, created=0) for rota in rotas.values()]
     membership = business_services.membership()
     checks = {id_of(host.name, service.name or None): host.facts for host, service in company.CHECKS}
     entities = {name: facts | {"business_services": membership.get(name)} for name, facts in checks.items()}
@@ -45,7 +47,7 @@ def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSetting
         paged = sum_pages(
             [x for x in pages if x.sent < stop], start, contacts=contacts, receivers={}, settings=settings
         )
-        duty = sum_on_call(rotas.values(), Period(start, stop))
+        duty = sum_on_call(versions, Period(start, stop))
         by_day[day], start = added_up(chain(events.items(), paged.items(), [(ON_CALL, duty)])), stop
     return by_day
 

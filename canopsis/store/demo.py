@@ -28,6 +28,7 @@ from canopsis.store import (
     recent_changes,
     rules,
     safety_check,
+    shift_record,
     source_health,
 )
 from canopsis.store.access import key_sources
@@ -120,6 +121,14 @@ def add_business_history(
     )
 
 
+def backdate_rotas(db: Store, rota_ids: Collection[str], since: float) -> None:
+    """Make the hours of the demo's rotas count from ``since``, like the rest of its history. Raises StoreError."""
+    with store_errors("storing the demo's history"):
+        # Their first versions have no teams yet.
+        db[shift_record.COLLECTION].delete_many({"rota_id": {"$in": list(rota_ids)}})
+        db[shift_record.COLLECTION].insert_many(shift_record.build_mark(rota_id, created=since) for rota_id in rota_ids)
+
+
 def add_sla_proposal(db: Store, service_id: str, proposal: SlaProposal, now: float) -> None:
     write.apply(db, {proposals.COLLECTION: [proposals.insert(service_id, proposal, now)]})
 
@@ -193,6 +202,7 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
         owned: tuple[tuple[str, Document], ...] = (
             *((name, of_services) for name in (*past, proposals.COLLECTION)),
             (rules.PAST, {"rule.id": {"$in": record.ids_of("maintenance-window")}}),
+            (shift_record.COLLECTION, {"rota_id": {"$in": record.ids_of("rota")}}),
             (notices.COLLECTION, of_alarms),
             (covered_followers.COLLECTION, {"alarm_ids": {"$in": alarm_ids}}),
             (runs.COLLECTION, of_alarms),

@@ -28,6 +28,7 @@ from pymongo.client_session import ClientSession
 
 from canopsis.base.hashing import blake2b
 from canopsis.core.health import UnusableRule
+from canopsis.core.on_call import rota
 from canopsis.core.parameters import flag, text, words
 from canopsis.core.references.names import FORMER_NAMES
 from canopsis.core.rules.ambiguities import describe_ambiguity, first_ambiguity
@@ -35,16 +36,17 @@ from canopsis.core.rules.kinds import kinds as known_kinds
 from canopsis.core.rules.rule import MAX_PRIORITY, SERVER_FIELDS, ConfigObject, Rule, document_of, parse
 from canopsis.core.rules.unknown_fields import find_field_warnings
 from canopsis.errors import InvalidRule
+from canopsis.store import collection_names, shift_record
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Guarded, Insert, Operation, Upsert
 from canopsis.store.mongo.query import Listing, Page, Paging, Query, build_filter, fetch, search
 
-COLLECTION = "rules"
+COLLECTION = collection_names.RULES
 VERSIONS = "rule_versions"
 COUNTS = "rule_counts"
 PAST = "past_rules"
 
-DELETED_USER = "deleted_user"
+DELETED_USER = collection_names.DELETED_USER
 
 INDEXES = (
     IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),
@@ -253,7 +255,7 @@ def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | Non
         db[COLLECTION].replace_one({"_id": key}, document, upsert=True, session=session)
         return document
 
-    stored = _write_versioned(db, change.kind, replace)
+    stored = _write_versioned(db, change.kind, [change.document["id"]], replace)
     return None if stored is None else get(db, change.kind, change.document["id"]) or _to_api(stored, None)
 
 
@@ -276,7 +278,7 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[OldAndN
         return {}
 
     if changes:
-        _write_versioned(db, kind, replace)
+        _write_versioned(db, kind, [change.document["id"] for change in changes], replace)
     return done
 
 
@@ -338,7 +340,7 @@ def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
             _keep_past(db, [removed], datetime.now(UTC), session)
         return removed
 
-    return _write_versioned(db, kind, remove) is not None
+    return _write_versioned(db, kind, [rule_id], remove) is not None
 
 
 def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
@@ -351,24 +353,34 @@ def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
             db[name].delete_many(_id_filter(kind, rule_ids), session=session)
         return {}
 
-    _write_versioned(db, kind, remove)
+    _write_versioned(db, kind, rule_ids, remove)
 
 
-def _write_versioned(db: Store, kind: str, change: Callable[[ClientSession], Document | None]) -> Document | None:
+def _write_versioned(
+    db: Store, kind: str, rule_ids: Collection[str], change: Callable[[ClientSession], Document | None]
+) -> Document | None:
     """Run ``change`` in a transaction. If it returns a document, also increment the version of the rule ``kind``."""
 
     def both(session: ClientSession) -> Document | None:
         done = change(session)
         if done is not None:
-            increment_version(db, kind, session)
+            increment_version(db, kind, session, rule_ids)
         return done
 
     with store_errors("writing rules"), db.client.start_session() as session:
         return session.with_transaction(both)
 
 
-def increment_version(db: Store, kind: str, session: ClientSession | None = None) -> None:
-    """Make every process reload the rules of ``kind``. Call it inside ``store_errors``."""
+def increment_version(
+    db: Store, kind: str, session: ClientSession | None = None, rule_ids: Collection[str] | None = None
+) -> None:
+    """Make every process reload the rules of ``kind``, and keep the change from altering past shifts.
+
+    ``session`` is the transaction of the change, and ``rule_ids`` are the changed rules if they are known. Call it
+    inside ``store_errors``.
+    """
+    if session is not None and kind in shift_record.KINDS:
+        shift_record.close(db, session, rule_ids if kind == rota.KIND.name else None)
     db[VERSIONS].update_one({"_id": kind}, {"$inc": {"version": 1}}, upsert=True, session=session)
 
 

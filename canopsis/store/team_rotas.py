@@ -20,11 +20,11 @@ def find_teams(db: Store, scope: Scope) -> list[team.Team]:
     """Return the teams in a scope that have a rota. Raises StoreError."""
     stored = rules.read_if_changed(db, [team.KIND.name], {})
     teams = parse_usable(team.KIND, stored.of_kind[team.KIND.name] if stored else ())
-    return [team for team_id, team in teams if team.rota and covers(scope, _scope_of(team_id))]
+    return [team for team_id, team in teams if team.rota and includes_team(scope, team_id)]
 
 
-def _scope_of(team_id: str) -> Scope:
-    return Scope((frozenset([selection_of([("team", team_id)])]),))
+def includes_team(scope: Scope, team_id: str) -> bool:
+    return covers(scope, Scope((frozenset([selection_of([("team", team_id)])]),)))
 
 
 def listing(db: Store, query: rules.RuleQuery, only: Collection[str] | None = None) -> Page:

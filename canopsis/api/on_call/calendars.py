@@ -15,11 +15,9 @@ from canopsis.api.on_call.rotas import (
     demand_contact,
     find,
     list_people,
-    list_rotas,
-    names_of,
     rota_of,
-    rota_with_absences,
 )
+from canopsis.api.on_call.shift_record import read_record, read_records
 from canopsis.api.on_call.team_scope import demand_own_person
 from canopsis.api.rules.crud import stored_rule
 from canopsis.core.on_call import calendar_export, calendar_import, contact, overrides
@@ -58,9 +56,10 @@ class ShiftImport(msgspec.Struct, forbid_unknown_fields=True):
 def export(call: Call) -> Response:
     """Return the shifts of a rota or a contact as iCalendar. Raises InputError, RequestError (404), StoreError."""
     query: ShiftExportQuery = call.query
+    span = calendar_export.span_at(call.now)
     if query.rota and not query.contact:
-        rota = rota_with_absences(call, find(call, query.rota))
-        return calendar(calendar_export.of_rota(rota, names_of(call, rota.contacts()), call.now), query.rota)
+        rota_id = rota_of(find(call, query.rota)).id
+        return calendar(calendar_export.of_rota(read_record(call, span, rota_id), call.now), rota_id)
     if query.rota or not query.contact:
         problem = "exactly one calendar must be chosen"
         raise InputError("rota", query.rota, "either rota=ID or contact=ID", problem=problem)
@@ -68,7 +67,7 @@ def export(call: Call) -> Response:
     if stored_rule(call, contact.KIND.name, query.contact) is None:
         detail = f"there is no contact {query.contact}; check the id"
         raise RequestError(404, detail, {"field": "contact", "value": query.contact})
-    own = list_rotas(call, query.contact)
+    own = [record for record in read_records(call, span).values() if record.includes(query.contact)]
     return calendar(calendar_export.of_contact(query.contact, own, call.now), query.contact)
 
 

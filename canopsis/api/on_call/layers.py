@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import inf
 from typing import Annotated
 
 import msgspec
@@ -12,9 +13,11 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.responses import many
 from canopsis.api.on_call.rotas import ROTAS, names_of, rota_of
 from canopsis.api.on_call.shift_list import time_or_now
+from canopsis.api.on_call.shift_record import read_record
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.duty import Person
 from canopsis.core.parameters import integer, moment
+from canopsis.core.schedules.schedule import Period
 from canopsis.store import inactive_contacts
 
 _DAY = 86_400
@@ -55,12 +58,15 @@ def list_layers(call: Call) -> Response:
     layers = [layer for layer in rota.list_layers() if layer.members]
     names = names_of(call, (member for layer in layers for member in layer.members))
     inactive = call.ask(inactive_contacts.find_ids)
+    # Today's layers do not say whose turn it was before they were edited.
+    record = read_record(call, Period(min(since, call.now), inf), rota.id)
+    since, until = max(since, record.find_last_change_of_layers()), since + query.days * _DAY
 
     shown = []
     for layer in layers:
         turns = [
             LayerTurn(turn.start, turn.stop, contact, names.get(contact, contact))
-            for turn in shifts.list_turns(layer, rota.holidays, since, since + query.days * _DAY)
+            for turn in shifts.list_turns(layer, rota.holidays, since, until)
             for contact in turn.contacts
         ]
         shown.append(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Annotated, Any
 
@@ -21,7 +22,6 @@ from canopsis.api.on_call.rotas import (
     change_overrides,
     demand_contact,
     list_people,
-    names_of,
     own_contact_id,
     rota_with_absences,
 )
@@ -31,7 +31,7 @@ from canopsis.core.notifications import readiness
 from canopsis.core.on_call import overrides
 from canopsis.core.on_call.calendar_import import EventImportResult
 from canopsis.core.on_call.covers import AbsenceCover
-from canopsis.core.on_call.duty import Duty, Person, duty_of
+from canopsis.core.on_call.duty import Duty, Person
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.on_call.rota import OnCallPosition, Override
 from canopsis.core.parameters import integer, moment, text
@@ -90,9 +90,12 @@ def list_on_call(call: Call) -> Response:
     at = shift_list.time_or_now(call, call.query.at, "at")
     only = find_team_rota_ids(call, call.query.team) if call.query.team else None
     page = call.ask(team_rotas.listing, call.query, only)
-    rotas = [rota_with_absences(call, item) for item in page.data if "unusable" not in item]
-    names = names_of(call, (name for rota in rotas for name in rota.contacts(at)))
-    return page_of(page, [duty_of(rota, at, names) for rota in rotas])
+    duties = shift_list.list_duties(call, [item["id"] for item in page.data], at)
+    is_filtered = call.query.search or call.query.type or call.query.enabled is not None
+    if at < call.now and page.next is None and not is_filtered:
+        deleted = shift_list.list_duties(call, shift_list.find_deleted_rota_ids(call, at, call.query.team), at)
+        return page_of(replace(page, total=page.total + len(deleted)), [*duties, *deleted])
+    return page_of(page, duties)
 
 
 @resource.get(

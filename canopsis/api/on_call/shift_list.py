@@ -1,8 +1,8 @@
-"""Lists the shifts of a rota."""
+"""Lists the shifts of a rota, and who is on call at some time. The past comes from the record of shifts."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Annotated
 
@@ -12,12 +12,15 @@ from msgspec import Meta
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.paging import After, take_page
-from canopsis.api.http.responses import page_of
-from canopsis.api.on_call.rotas import ROTAS, names_of, rota_with_absences
-from canopsis.core.on_call import shifts
+from canopsis.api.http.responses import many, page_of
+from canopsis.api.on_call.rotas import ROTAS, rota_of
+from canopsis.api.on_call.shift_record import read_records
+from canopsis.core.on_call import rota, shifts
+from canopsis.core.on_call.duty import LOOKAHEAD, Duty, duty_of
 from canopsis.core.parameters import integer, moment
-from canopsis.core.schedules.schedule import YEARS
+from canopsis.core.schedules.schedule import YEARS, Period
 from canopsis.errors import InputError
+from canopsis.store import rules
 
 _DAY = 86_400
 _MAX_TIMESTAMP = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
@@ -49,10 +52,28 @@ def list_shifts(call: Call) -> Response:
         allowed = "a time after from, at most 366 days later"
         advice = "Choose a time within 366 days after 'from'"
         raise InputError("to", until, allowed, problem="{value} is out of range", advice=advice)
-    rota = rota_with_absences(call, ROTAS.thing.find(call))
-    page, listed = take_page(shifts.between(rota, since, until), after=query.after, limit=query.limit)
-    names = names_of(call, rota.contacts())
-    return page_of(page, [name_shift(shift, names) for shift in listed])
+    rota_id = call.path[ROTAS.thing.segment]
+    record = read_records(call, Period(since, until), [rota_id]).get(rota_id)
+    if record is None:
+        # This says why, if the rota is missing or cannot be used.
+        rota_of(ROTAS.thing.find(call))
+        return many([])
+    page, listed = take_page(record.between(since, until), after=query.after, limit=query.limit)
+    return page_of(page, [name_shift(shift, record.names_in(shift)) for shift in listed])
+
+
+def list_duties(call: Call, rota_ids: Sequence[str], at: float) -> list[Duty]:
+    """Return who is on call at a time, in those of the rotas that exist then. Raises StoreError."""
+    records = read_records(call, Period(at, at + LOOKAHEAD), rota_ids) if rota_ids else {}
+    duties = (duty_of(records[rota_id], at) for rota_id in rota_ids if rota_id in records)
+    return [duty for duty in duties if duty is not None]
+
+
+def find_deleted_rota_ids(call: Call, at: float, team_id: str | None) -> list[str]:
+    """Return the ids of the rotas that existed at a past time, and no longer do. Raises StoreError."""
+    records = read_records(call, Period(at, at + 1))
+    deleted = records.keys() - call.ask(rules.saved_times, rota.KIND.name).keys()
+    return sorted(rota_id for rota_id in deleted if not team_id or team_id in records[rota_id].versions[0].teams)
 
 
 def name_shift(shift: shifts.Shift, names: Mapping[str, str]) -> NamedShift:

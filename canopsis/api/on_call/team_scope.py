@@ -7,7 +7,7 @@ from canopsis.core.on_call import rota, team
 from canopsis.core.on_call.absences import Attendance
 from canopsis.core.on_call.team import Team
 from canopsis.errors import RequestError
-from canopsis.store import absences, rules, team_rotas
+from canopsis.store import attendance, rules, team_rotas
 from canopsis.store.live_rules import parse_usable
 
 
@@ -22,9 +22,9 @@ def _find_teams(call: Call) -> list[Team]:
 def read_attendance(call: Call) -> Attendance:
     """Return the site's absences, which are read once for each request. Raises StoreError."""
     if "attendance" not in call.cache:
-        call.cache["attendance"] = call.ask(absences.read_attendance)
-    attendance: Attendance = call.cache["attendance"]
-    return attendance
+        call.cache["attendance"] = call.ask(attendance.read_attendance)
+    cached: Attendance = call.cache["attendance"]
+    return cached
 
 
 def find_own_rota_ids(call: Call) -> set[str] | None:

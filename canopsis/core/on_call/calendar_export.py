@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from heapq import merge
 from itertools import groupby, islice
+from typing import TypeVar
 
 from canopsis.core.calendars.writing import UID_SUFFIX, event_of, file_of
-from canopsis.core.on_call.rota import Rota
-from canopsis.core.on_call.shifts import Shift, between
+from canopsis.core.on_call.shift_record import RotaRecord
+from canopsis.core.on_call.shifts import Shift
+from canopsis.core.schedules.schedule import Period
+
+K = TypeVar("K")
 
 DAYS_BACK, DAYS_AHEAD = 7, 180
 """How many days before and after today an exported calendar covers."""
@@ -25,40 +29,55 @@ _Event = tuple[float, float, str, str]
 """A calendar event: its start, stop, rota id and title."""
 
 
-def of_rota(rota: Rota, names: Mapping[str, str], now: float) -> str:
-    """Return an iCalendar file with a rota's primary shifts and gaps. ``names`` maps contact ids to display names."""
+def span_at(now: float) -> Period:
+    """Return the time that a calendar covers."""
+    # Round to days, so that a client that polls every hour gets the same file.
+    today = now // _DAY * _DAY
+    return Period(today - DAYS_BACK * _DAY, today + DAYS_AHEAD * _DAY)
+
+
+def of_rota(record: RotaRecord, now: float) -> str:
+    """Return an iCalendar file with a rota's primary shifts and gaps."""
     events: list[_Event] = []
-    for (first, is_off), shifts in groupby(_shifts(rota, now), lambda shift: (shift.contacts[:1], _is_off(shift))):
-        title = f"On call - {names.get(first[0], first[0])}" if first else NOBODY
+    for (first, is_off), shifts in _group_shifts(record, now, lambda shift: (shift.contacts[:1], _is_off(shift))):
+        title = f"On call - {record.names_in(shifts[-1])[first[0]]}" if first else NOBODY
         if not is_off:
-            events.append(_event(rota, list(shifts), title))
-    return _calendar(rota.id, events, now)
+            events.append(_event(record, shifts, title))
+    return _calendar(record.versions[0].rota.id, events, now)
 
 
-def of_contact(contact: str, rotas: Sequence[Rota], now: float) -> str:
+def of_contact(contact: str, records: Sequence[RotaRecord], now: float) -> str:
     """Return an iCalendar file with the shifts in which a contact is first or second on call, or a shadow."""
-    return _calendar(contact, merge(*(_contact_events(contact, rota, now) for rota in rotas)), now)
+    return _calendar(contact, merge(*(_contact_events(contact, record, now) for record in records)), now)
 
 
-def _contact_events(contact: str, rota: Rota, now: float) -> Iterator[_Event]:
+def _contact_events(contact: str, record: RotaRecord, now: float) -> Iterator[_Event]:
     def title_in(shift: Shift) -> str:
-        titles = dict.fromkeys(shift.shadows, "Shadow") | dict(zip(shift.contacts, _TITLES, strict=False))
+        titles = dict(zip(shift.contacts, _TITLES, strict=False)) | dict.fromkeys(shift.shadows, "Shadow")
         return titles.get(contact, "")
 
-    return (_event(rota, list(shifts), title) for title, shifts in groupby(_shifts(rota, now), title_in) if title)
+    return (_event(record, shifts, title) for title, shifts in _group_shifts(record, now, title_in) if title)
 
 
 def _is_off(shift: Shift) -> bool:
     return shift.reason == "off-hours"
 
 
-def _shifts(rota: Rota, now: float) -> Iterator[Shift]:
-    # Round to days, so that a client that polls every hour gets the same file.
-    today = now // _DAY * _DAY
-    return between(rota, today - DAYS_BACK * _DAY, today + DAYS_AHEAD * _DAY)
+def _group_shifts(record: RotaRecord, now: float, key: Callable[[Shift], K]) -> Iterator[tuple[K, list[Shift]]]:
+    """Yield the runs of adjoining shifts that have the same key."""
+    for value, group in groupby(record.between(*span_at(now)), key):
+        run: list[Shift] = []
+        for shift in group:
+            # A rota has no shifts between its deletion and its creation under the same id.
+            if run and run[-1].stop < shift.start:
+                yield value, run
+                run = []
+            run.append(shift)
+        yield value, run
 
 
-def _event(rota: Rota, shifts: Sequence[Shift], title: str) -> _Event:
+def _event(record: RotaRecord, shifts: Sequence[Shift], title: str) -> _Event:
+    rota = record.version_of(shifts[-1]).rota
     return shifts[0].start, shifts[-1].stop, rota.id, f"{title} - {rota.name or rota.id}"
 
 

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Annotated
 
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.on_call.rota import Rota
-from canopsis.core.on_call.shifts import Shift, between
+from canopsis.core.on_call.shift_record import RotaRecord
+from canopsis.core.on_call.shifts import Shift
 
 LOOKAHEAD = 90 * 86_400
 """How far ahead to search for the next handover or gap in coverage, in seconds."""
@@ -37,9 +36,12 @@ class Duty(msgspec.Struct):
     shadows: Annotated[list[Person], Meta(description="Who is paged together with `first`, but does not count.")] = []
 
 
-def duty_of(rota: Rota, now: float, names: Mapping[str, str]) -> Duty:
-    """Return the on-call status of a rota at ``now``. ``names`` maps contact ids to display names."""
-    shifts = between(rota, now, now + LOOKAHEAD)
+def duty_of(record: RotaRecord, now: float) -> Duty | None:
+    """Return the on-call status of a rota at ``now``, or None if it did not exist then."""
+    version = record.version_at(now)
+    if version is None:
+        return None
+    rota, shifts = version.rota, record.between(now, now + LOOKAHEAD)
     current = next(shifts)
     following = None
     gap = None if current.contacts else current
@@ -50,9 +52,10 @@ def duty_of(rota: Rota, now: float, names: Mapping[str, str]) -> Duty:
             break
 
     def person_at(shift: Shift, index: int) -> Person | None:
-        return next((Person(contact, names.get(contact, contact)) for contact in shift.contacts[index:]), None)
+        names = version.names if shift is current else record.names_in(shift)
+        return next((Person(contact, names[contact]) for contact in shift.contacts[index:]), None)
 
     first, second = person_at(current, 0), person_at(current, 1)
     until, next_person = (following.start, person_at(following, 0)) if following else (None, None)
-    shadows = [Person(contact, names.get(contact, contact)) for contact in current.shadows]
+    shadows = [Person(contact, version.names[contact]) for contact in current.shadows]
     return Duty(rota.id, rota.description, first, second, until, next_person, gap, name=rota.name, shadows=shadows)

@@ -1,4 +1,4 @@
-"""Totals events, pages and on-call time for reports, before the records expire or the rotas are edited."""
+"""Totals events, pages and on-call time for reports, before the events and pages expire."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from statistics import mode
 from typing import Any, Literal
 
 from canopsis.core.notifications.recipients.receiver import Receiver
-from canopsis.core.on_call import shifts
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.shift_record import RotaVersion
 from canopsis.core.reports.report_settings import ReportSettings
 from canopsis.core.reports.subjects import keys_of
 from canopsis.core.reports.sums import Sums, SumsBySubject, increment
@@ -125,11 +125,11 @@ def _add_interruption(sums: Sums, contact: str, moment: datetime) -> None:
         person.nights.add((moment - timedelta(hours=_MORNING)).date().isoformat())
 
 
-def sum_on_call(rotas: Iterable[Rota], span: Period) -> Sums:
+def sum_on_call(versions: Iterable[RotaVersion], span: Period) -> Sums:
     """Sum the seconds in which each contact was primary on call. Time in several rotas at once counts once."""
     own_shifts = defaultdict(list)
-    for rota in rotas:
-        for shift in shifts.between(rota, span.start, span.stop):
+    for version in versions:
+        for shift in version.list_served_shifts(span.start, span.stop):
             if shift.contacts:
                 own_shifts[shift.contacts[0]].append((round(shift.start), round(shift.stop)))
     sums = Sums()

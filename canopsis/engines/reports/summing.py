@@ -21,7 +21,7 @@ from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import local
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
-from canopsis.store import absences, working_checks
+from canopsis.store import shift_record, working_checks
 from canopsis.store.coordination import leases
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo.operations import Document
@@ -136,9 +136,9 @@ class Summing:
             settings=settings,
             rotas=rotas,
         )
-        if rotas:
-            rotas = list(map(ctx.ask(absences.read_attendance).apply, rotas))
-        if (on_call := sum_on_call(rotas, span)).people:
+        records = ctx.ask(shift_record.read, span, ctx.now)
+        versions = [version for record in records.values() for version in record.versions]
+        if (on_call := sum_on_call(versions, span)).people:
             summed[ON_CALL] = on_call
         return summed
 

@@ -26,14 +26,14 @@ from canopsis.core.references.fields import RoleId
 from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
-from canopsis.store import push, user_contacts, views
+from canopsis.store import collection_names, push, shift_record, user_contacts, views
 from canopsis.store.access import revoked_keys, sessions
 from canopsis.store.access.revoked_keys import RevokedKey
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.slack import accounts as slack_accounts
 
-COLLECTION = "users"
+COLLECTION = collection_names.USERS
 
 INDEXES = (
     IndexModel(
@@ -53,7 +53,7 @@ INDEXES = (
 
 ADMINISTRATOR: BuiltInRole = "admin"
 
-TOOL = "tool"
+TOOL = collection_names.TOOL
 """The ``source`` of a tool account."""
 
 DEFAULT_KEY_NAME = "main"
@@ -358,6 +358,9 @@ def admit(db: Store, user: User) -> User | None:
         facts = _provided_facts(user, read(before) if before else None)
         kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts | theirs}
         stored = before if before and all(before.get(name) == value for name, value in facts.items()) else None
+        if before is None:
+            # A new login makes the contact of a deleted one with the same name active again.
+            shift_record.close_now(db)
         # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
         for _ in range(0 if stored else 2):
             with suppress(DuplicateKeyError):

@@ -43,6 +43,12 @@ def site(database, db):
     return made
 
 
+@pytest.fixture
+def recorded_shifts(site, monkeypatch):
+    """Date the record of past shifts by the site's clock."""
+    monkeypatch.setattr("canopsis.store.shift_record.time", lambda: site.now)
+
+
 def apply(site, items, **more):
     """Apply the items, which must succeed, and return the changes."""
     [plan] = site.data("POST", "/config/apply", {"items": items} | more, "admin")
@@ -318,6 +324,7 @@ def test_an_override_puts_an_absent_person_on_call_with_a_warning(run, site):
     assert site.data("GET", f"/rotas/ops/shifts?from={TONIGHT['start']}")[0]["contacts"] == ["bob", "alice"]
 
 
+@pytest.mark.usefixtures("recorded_shifts")
 def test_removing_the_overrides_of_an_absence_gives_the_shifts_back(site):
     site.data("POST", "/absences", {"contact": "alice", "stop": "2026-04-12T00:00:00Z"})
     running, coming = site.data("GET", OVERRIDES)
@@ -330,6 +337,7 @@ def test_removing_the_overrides_of_an_absence_gives_the_shifts_back(site):
     assert site.data("GET", OVERRIDES) == site.data("GET", "/absences") == []
 
 
+@pytest.mark.usefixtures("recorded_shifts")
 def test_a_new_member_who_is_away_is_paged_only_after_coming_back(run, site):
     def paged():
         site.db[notifications.COLLECTION].delete_many({})

@@ -14,6 +14,7 @@ from canopsis.core.on_call.shifts import between, on_call
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError
+from tests.support.shift_record import record_of
 
 NOW = datetime(2026, 3, 20, tzinfo=UTC).timestamp()
 DAY = 86_400
@@ -155,9 +156,10 @@ def events(content):
 
 def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
     rota = parse(Rota, OPS | {"hours": ["Mon-Fri 18:00-09:00"]})
-    content = calendar_export.of_rota(rota, {contact.id: contact.name for contact in CONTACTS}, NOW)
+    record = record_of(rota, {contact.id: contact.name for contact in CONTACTS})
+    content = calendar_export.of_rota(record, NOW)
     assert events(content)[1] == ("Nobody on call - ops", "03-13 17", "03-14 08")
-    assert content == calendar_export.of_rota(rota, {contact.id: contact.name for contact in CONTACTS}, NOW + DAY - 1)
+    assert content == calendar_export.of_rota(record, NOW + DAY - 1)
     overrides, results = import_shifts(content)
     assert [result.outcome for result in results] == ["skipped", "matched", "matched", "matched"]
     firsts = [
@@ -169,7 +171,7 @@ def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
 
 def test_a_contacts_calendar_has_their_turns_as_first_and_second_in_every_rota():
     rotas = [parse(Rota, OPS), parse(Rota, OPS | {"id": "db", "members": ["zoe"], "start": "2026-03-25T00:00"})]
-    assert events(calendar_export.of_contact("zoe", rotas, NOW))[:4] == [
+    assert events(calendar_export.of_contact("zoe", list(map(record_of, rotas)), NOW))[:4] == [
         ("Second on call - ops", "03-23 08", "03-30 07"),
         ("On call - db", "03-24 23", "09-16 00"),
         ("On call - ops", "03-30 07", "04-06 07"),

@@ -14,6 +14,7 @@ from canopsis.core.on_call.rota import MAX_OVERRIDES, Override, Rota
 from canopsis.core.on_call.shifts import between, on_call
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
+from tests.support.shift_record import record_of
 
 OPS = {"id": "ops", "members": ["a", "b", "c"], "start": "2026-03-23T09:00", "timezone": "Europe/Paris"}
 HOUR, DAY = 3600, 86_400
@@ -170,15 +171,15 @@ def test_a_monthly_turn_changes_on_the_same_day_or_on_the_last():
 
 
 def test_the_current_shift_ends_only_when_the_first_person_on_call_changes():
-    duty = duty_of(rota(overrides=[stand_in("x", place=2)]), at("2026-03-24T00:00Z"), {"a": "Alice"})
+    duty = duty_of(record_of(rota(overrides=[stand_in("x", place=2)]), {"a": "Alice"}), at("2026-03-24T00:00Z"))
     assert (duty.first, duty.second, duty.next) == (Person("a", "Alice"), Person("b", "b"), Person("b", "b"))
     assert (duty.until, duty.gap) == (at("2026-03-30T09:00+02:00"), None)
-    assert duty_of(rota(members=["a"]), at("2026-03-24T00:00Z"), {}).until is None
+    assert duty_of(record_of(rota(members=["a"])), at("2026-03-24T00:00Z")).until is None
 
 
 def test_a_rota_without_members_has_nobody_on_call_outside_its_overrides():
     team_rota = parse(Rota, {"id": "x", "timezone": "Europe/Paris", "overrides": [stand_in("x")]})
-    before, during = (duty_of(team_rota, at(f"2026-03-24T{hour}:00Z"), {}) for hour in (12, 20))
+    before, during = (duty_of(record_of(team_rota), at(f"2026-03-24T{hour}:00Z")) for hour in (12, 20))
     assert (before.first, before.next.id, before.gap.stop) == (None, "x", at("2026-03-24T18:00+01:00"))
     assert (during.second, during.next, during.gap.start) == (None, None, at("2026-03-25T09:00+01:00"))
 

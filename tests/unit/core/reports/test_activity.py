@@ -7,6 +7,7 @@ import pytest
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.shift_record import build_version
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages, time_of_day
 from canopsis.core.reports.report_settings import DEFAULT_SETTINGS
 from canopsis.core.reports.subjects import EVERYTHING
@@ -65,7 +66,8 @@ def test_time_on_call_follows_overrides_and_counts_two_rotas_once():
     override = {"contact": "bob", "start": "2026-06-10T02:00:00+09:00", "stop": "2026-06-10T05:00:00+09:00"}
     mornings = rota | {"hours": ["Mon-Fri 04:00-07:00"], "timezone": "Asia/Tokyo"}
     rotas = [parse(Rota, document) for document in (rota | {"overrides": [override]}, mornings)]
-    people = sum_on_call(rotas, Period(at("00:00"), at("10:00"))).people
+    versions = [build_version(rota, {}, [], since=0, until=at("23:00"), created=0) for rota in rotas]
+    people = sum_on_call(versions, Period(at("00:00"), at("10:00"))).people
     assert {name: own.counts["on_call"] / 3600 for name, own in people.items()} == {"ann": 8, "bob": 3}
 
 
