@@ -65,7 +65,7 @@ def cost(site: Site, mix: str, seconds: float) -> Document:
 
         counting = cpu_seconds(lambda: activity.count_checks(db, Period(began, time.time())))
         fixed = cpu_seconds(lambda: sum_up(db, time.time())) - counting
-        counted = sums.read(db, EVERYTHING, CalendarPeriod.named(str(datetime.now(UTC).year))).counts["events"]
+        counted = sums.read(db, [EVERYTHING], CalendarPeriod.named(str(datetime.now(UTC).year))).counts["events"]
     per_event = 1e6 * (counting / row["sent"] + fixed / (pause_after(fixed) * row["events/s"]))
     return {
         "mix": mix,

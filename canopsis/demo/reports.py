@@ -14,6 +14,7 @@ from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shift_record import build_version
 from canopsis.core.on_call.shifts import on_call
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages
+from canopsis.core.reports.alert_facts import find_alert_facts
 from canopsis.core.reports.report_settings import ReportSettings
 from canopsis.core.reports.subjects import ON_CALL
 from canopsis.core.reports.sums import SumsBySubject, added_up
@@ -43,7 +44,8 @@ def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSetting
     while start < span.stop:
         day = local(start, settings.zone).date()
         stop = min(span.stop, midnight(day + DAY, settings.zone))
-        events = sum_events(dict.fromkeys(checks, int(stop - start) // _CHECK_INTERVAL), entities, settings.site_info)
+        counts = {(entity_id, ""): int(stop - start) // _CHECK_INTERVAL for entity_id in checks}
+        events = sum_events(counts, entities, settings.site_info)
         paged = sum_pages(
             [x for x in pages if x.sent < stop], start, contacts=contacts, receivers={}, settings=settings
         )
@@ -62,4 +64,5 @@ def _pages(alarms: Sequence[Alarm], rotas: Mapping[str, Rota]) -> Iterator[Page]
         critical = next((step for step in alarm.steps if step.type == "stateinc" and step.value == _CRITICAL), None)
         if critical is not None and alarm.team is not None and alarm.cause is None:
             contact = on_call(rotas[alarm.team], critical.t)[0]
-            yield Page(critical.t, f"{contact}-phone", contact, [published_fields(alarm)])
+            fields = published_fields(alarm)
+            yield Page(critical.t, f"{contact}-phone", contact, [fields | find_alert_facts(fields, str)])

@@ -197,6 +197,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "rotas are recorded, so that later changes are notified", old_rotas.record_known_rotas),
     (11, "names of teams and people become their ids", respelling.migrate),
     (11, "contacts are linked to the logins of the same people", people.link_certain_pairs),
+    (11, "reports count past alarms for the teams of their alerts", report_progress.request_recount),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

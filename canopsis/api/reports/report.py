@@ -24,7 +24,7 @@ from canopsis.core.schedules.zones import local
 from canopsis.core.text import Language
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.formats.reports.files import export
-from canopsis.store.reports import reading, sums
+from canopsis.store.reports import reading
 
 WORKLOAD = "workload"
 """The subject of the right to see figures about people."""
@@ -76,7 +76,7 @@ def export_report(call: Call) -> Response:
 
 def list_subjects(call: Call) -> Response:
     settings = call.ask(reading.settings)
-    visible = [subject for subject in _known_subjects(call) if _is_in_scope(subject, call.scope, settings)]
+    visible = [subject for subject in call.ask(reading.list_subjects) if _is_in_scope(subject, call.scope, settings)]
     by_kind = {kind: [subject.name for subject in visible if subject.kind == kind] for kind in KINDS}
     return one(ReportSubjects(everything=call.scope is None, **by_kind))
 
@@ -95,17 +95,13 @@ def _request(call: Call) -> ReportRequest:
     if not _is_in_scope(subject, call.scope, settings):
         detail = "this report covers hosts outside your scope; choose a team or a site that your role's facts name"
         raise RequestError(403, detail)
-    if subject.kind and subject not in (known := _known_subjects(call)):
+    if subject.kind and subject not in (known := call.ask(reading.list_subjects)):
         names = [x.name for x in known if x.kind == subject.kind and _is_in_scope(x, call.scope, settings)]
-        allowed = f"one that has had events or alarms: {bounded(', '.join(names)) or 'there is none yet'}"
+        allowed = f"one that has a report: {bounded(', '.join(names)) or 'there is none yet'}"
         raise InputError.not_found(subject.kind, subject.name, allowed)
     this_week = CalendarPeriod.week_of(local(call.now, settings.zone).date())
     chosen = CalendarPeriod.named(query.period) if query.period else this_week.previous()
     return ReportRequest(period=chosen, subject=subject, settings=settings, now=call.now, is_visible=call.reaches)
-
-
-def _known_subjects(call: Call) -> list[Subject]:
-    return [Subject.of_key(key) for key in call.ask(sums.subjects)]
 
 
 def _is_in_scope(subject: Subject, scope: Scope | None, settings: ReportSettings) -> bool:

@@ -73,7 +73,7 @@ def sum_pages(
         contact = page.contact or owners.get(page.destination, "")
         receiver = receivers.get(page.destination)
         is_mail = "@" in page.destination or (receiver is not None and receiver.notifier == "mail")
-        for key, entity_ids in _checks_by_subject(page, settings.site_info).items():
+        for key, alarms in _alarms_by_subject(page, settings.site_info).items():
             interrupts = not is_mail and page.sent - last_rung.get((key, contact), -inf) > SAME_INTERRUPTION
             if not is_mail:
                 last_rung[key, contact] = page.sent
@@ -81,8 +81,10 @@ def sum_pages(
                 continue
             sums = by_subject[key]
             increment(sums.counts, "pages")
-            for entity_id in entity_ids:
+            for entity_id in {alarm["entity_id"] for alarm in alarms}:
                 increment(sums.pages_by_check, entity_id)
+            for name in {name for alarm in alarms for name in alarm.get("alert_names", ())}:
+                increment(sums.pages_by_name, name)
             if contact:
                 increment(sums.person(contact).counts, "pages")
             if contact and interrupts:
@@ -110,11 +112,11 @@ def _owners(contacts: Mapping[str, Contact]) -> dict[str, str]:
     return owners
 
 
-def _checks_by_subject(page: Page, site_info: str) -> dict[str, set[str]]:
-    by_subject = defaultdict(set)
+def _alarms_by_subject(page: Page, site_info: str) -> dict[str, list[Mapping[str, Any]]]:
+    by_subject = defaultdict(list)
     for alert in page.alerts:
         for key in keys_of(alert, site_info):
-            by_subject[key].add(alert["entity_id"])
+            by_subject[key].append(alert)
     return by_subject
 
 
@@ -141,14 +143,16 @@ def sum_on_call(versions: Iterable[RotaVersion], span: Period) -> Sums:
     return sums
 
 
-def sum_events(counts: Mapping[str, int], entities: Mapping[str, Mapping[str, Any]], site_info: str) -> SumsBySubject:
+def sum_events(
+    counts: Mapping[tuple[str, str], int], entities: Mapping[str, Mapping[str, Any]], site_info: str
+) -> SumsBySubject:
     """Total the event counts of entities, overall and per team, site and business service.
 
-    ``counts`` and ``entities`` (their current fields) are keyed by entity id. ``site_info`` is the name of the custom
-    attribute that holds an entity's site.
+    ``counts`` is keyed by the entity id and the team that the events name, which can be empty. ``entities`` has the
+    current fields by entity id. ``site_info`` is the name of the custom attribute that holds an entity's site.
     """
     by_subject: SumsBySubject = defaultdict(Sums)
-    for entity_id, count in counts.items():
-        for key in keys_of(entities.get(entity_id, {}), site_info):
+    for (entity_id, alert_team), count in counts.items():
+        for key in keys_of({**entities.get(entity_id, {}), "alert_teams": [alert_team]}, site_info):
             increment(by_subject[key].counts, "events", count)
     return by_subject

@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any
 
-from canopsis.core.alarms.alarm import TEST_TAG
+from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.alarms.steps import count_steps, was_touched
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.reports.subjects import keys_of
-from canopsis.core.reports.sums import LongOutage, Sums, SumsBySubject, candidates_for_longest, increment
+from canopsis.core.reports.sums import Durations, LongOutage, Sums, SumsBySubject, candidates_for_longest, increment
 from canopsis.core.status import STATES
 from canopsis.core.subject import entity_label
 
@@ -51,6 +51,10 @@ def sum_alarms(
             if healed_untouched:
                 increment(sums.counts, "healed_untouched")
                 increment(sums.healed_by_check, alarm["entity_id"])
+            for name in alarm.get("alert_names", ()):
+                increment(sums.alarms_by_name, name)
+                if healed_untouched:
+                    increment(sums.healed_by_name, name)
             if alarm.get("automatic_run"):
                 _add_automatic_run(sums, alarm)
         if is_incident(alarm):
@@ -97,6 +101,9 @@ def _add_incident(subjects: Iterable[Sums], alarm: StoredAlarm, *, day: date, fo
         increment(sums.incidents_by_day, day.isoformat())
         if ack:
             sums.to_acknowledge.record(ack["t"] - alarm["created"])
+            if ack["author"] not in ("", SYSTEM):
+                of_author = sums.to_acknowledge_by_author.setdefault(ack["author"], Durations())
+                of_author.record(ack["t"] - alarm["created"])
         elif ended is not None:
             increment(sums.counts, "never_acknowledged")
         if recovered is not None:

@@ -75,6 +75,16 @@ class NoisyCheck(msgspec.Struct, kw_only=True):
     pages: int
 
 
+class NoisyAlert(msgspec.Struct, kw_only=True):
+    """One of the alert names with the most alarms, on any host. Without the label `alertname`, it is the service."""
+
+    name: str
+    alarms: int
+    previous_alarms: int | None
+    healed_untouched: int
+    pages: int
+
+
 class SlaResult(msgspec.Struct):
     """The SLA figures of a business service for this period and the previous one, in the time zone of its SLA."""
 
@@ -100,6 +110,7 @@ class PeriodReport(msgspec.Struct, kw_only=True):
     days: list[DailyIncidents]
     longest_outages: list[LongOutage]
     noisiest_checks: list[NoisyCheck]
+    noisiest_alerts: list[NoisyAlert] = []
     sla: list[SlaResult]
 
     @property
@@ -130,12 +141,13 @@ class WorkloadFigures(msgspec.Struct, kw_only=True):
     night: Annotated[int, Meta(description="Interruptions from 22:00 to 08:00.")]
     nights_disturbed: int
     on_call: Annotated[int, Meta(description="The seconds as first on call, in any rota and for any subject.")]
+    time_to_acknowledge: Annotated[TimeFigures, Meta(description="Of the incidents that they acknowledged first.")]
 
 
 class Workload(msgspec.Struct):
     """The pages and on-call time of a contact. Times of day are in the contact's time zone."""
 
-    contact: str
+    contact: Annotated[str, Meta(description="The id of the contact, or else the author of acknowledgements.")]
     name: str
     current: WorkloadFigures
     previous: WorkloadFigures | None
@@ -192,6 +204,16 @@ def build_report(
         for entity_id in _noisiest(current.alarms_by_check)
         if request.is_visible(entity_id)
     ]
+    noisiest_alerts = [
+        NoisyAlert(
+            name=name,
+            alarms=current.alarms_by_name[name],
+            previous_alarms=earlier.alarms_by_name.get(name, 0) if has_previous else None,
+            healed_untouched=current.healed_by_name.get(name, 0),
+            pages=current.pages_by_name.get(name, 0),
+        )
+        for name in _noisiest(current.alarms_by_name)
+    ]
     return PeriodReport(
         **request.subject.as_filter(),
         **msgspec.structs.asdict(coverage),
@@ -203,6 +225,7 @@ def build_report(
         days=days,
         longest_outages=outages[:MAX_OUTAGES],
         noisiest_checks=noisiest,
+        noisiest_alerts=noisiest_alerts,
         sla=list(sla),
     )
 
@@ -241,23 +264,44 @@ def _time_figures(durations: Durations) -> TimeFigures:
     return TimeFigures(count, durations.percentile(50), durations.percentile(90), mean)
 
 
+def group_acknowledgements(sums: Sums, contacts: Mapping[str, Contact]) -> dict[str, Durations]:
+    """Return the times to acknowledge by contact. An author who has no contact stays under their own name."""
+    contact_of_login = {contact.user: contact.id for contact in contacts.values() if contact.user}
+    by_person: dict[str, Durations] = {}
+    for author, durations in sums.to_acknowledge_by_author.items():
+        by_person.setdefault(contact_of_login.get(author, author), Durations()).add(durations)
+    return by_person
+
+
 def build_workloads(
-    listed: Collection[str], current: Sums, previous: Sums | None, contacts: Mapping[str, Contact]
+    listed: Collection[str],
+    current: Sums,
+    previous: Sums | None,
+    contacts: Mapping[str, Contact],
+    *,
+    other_names: Mapping[str, str] | None = None,
 ) -> list[Workload]:
-    """Return the workload of the contacts in ``listed``, those who were woken most often first."""
+    """Return the workload of the people in ``listed``, those who were woken most often first.
 
-    def figures(sums: Sums, contact: str) -> WorkloadFigures:
-        own = sums.people.get(contact, PersonSums())
+    ``other_names`` has the names of those who are not contacts.
+    """
+
+    def build_figures(sums: Sums) -> dict[str, WorkloadFigures]:
         counted = ("pages", "business_hours", "off_hours", "night", "on_call")
-        return WorkloadFigures(**{name: own.counts.get(name, 0) for name in counted}, nights_disturbed=len(own.nights))
+        acknowledgements = group_acknowledgements(sums, contacts)
+        by_person = {}
+        for person in listed:
+            own = sums.people.get(person, PersonSums())
+            by_person[person] = WorkloadFigures(
+                **{name: own.counts.get(name, 0) for name in counted},
+                nights_disturbed=len(own.nights),
+                time_to_acknowledge=_time_figures(acknowledgements.get(person, Durations())),
+            )
+        return by_person
 
+    names = {**(other_names or {}), **{contact.id: contact.name for contact in contacts.values()}}
+    figures, earlier = build_figures(current), {} if previous is None else build_figures(previous)
     workloads = [
-        Workload(
-            contact,
-            (contacts[contact].name if contact in contacts else "") or contact,
-            figures(current, contact),
-            None if previous is None else figures(previous, contact),
-        )
-        for contact in listed
+        Workload(person, names.get(person) or person, figures[person], earlier.get(person)) for person in listed
     ]
     return sorted(workloads, key=lambda workload: (-workload.current.night, -workload.current.pages, workload.name))

@@ -57,6 +57,10 @@ ENGLISH = {
     "ongoing": "{duration}, ongoing",
     "noisiest": "Noisiest checks",
     "noisiest_columns": "Check|Alarms|Healed untouched|Pages",
+    "noisiest_alerts": "Noisiest alerts",
+    "noisiest_alerts_columns": "Alert|Alarms|Healed untouched|Pages",
+    "acknowledgements": "Time to acknowledge by person",
+    "acknowledgements_columns": "Person|Problems|Median|90th percentile|Mean",
     "people": "People",
     "people_columns": "Person|Pages|Business hours|Off hours|Night|Nights disturbed|Hours on call",
     "people_note": (

@@ -48,11 +48,11 @@ ON_CALL = "on-call:"
 def keys_of(fields: Mapping[str, Any], site_info: str) -> list[str]:
     """Return the keys of the reports that an alarm or an entity counts in, such as ``team:network``.
 
-    ``site_info`` is the name of the custom attribute that holds its site.
+    An alarm counts for the team of its entity and for the teams of its alerts, as paging does. ``site_info`` is the
+    name of the custom attribute that holds its site.
     """
-    keys = [EVERYTHING]
-    if team := fields.get("team"):
-        keys.append(f"team:{team}")
+    teams = dict.fromkeys([fields.get("team"), *(fields.get("alert_teams") or ())])
+    keys = [EVERYTHING, *(f"team:{team}" for team in teams if team)]
     sites = (fields.get("infos") or {}).get(site_info, "")
     keys += [f"site:{site}" for site in (set(sites) if isinstance(sites, list) else [sites]) if site != ""]
     keys += [f"business_service:{service}" for service in fields.get("business_services") or ()]

@@ -84,6 +84,8 @@ class Sums(msgspec.Struct, omit_defaults=True):
         incidents_by_day: The number of incidents, by date.
         alarms_by_check, healed_by_check, pages_by_check: The number of alarms, of alarms that cleared by themselves,
             and of pages, by the id of the host or service.
+        alarms_by_name, healed_by_name, pages_by_name: The same, by the name of the alert.
+        to_acknowledge_by_author: The parts of ``to_acknowledge``, by the author of the acknowledgement.
         outages: The longest outages that have ended, and the oldest that have not.
         people: The on-call workload, by contact id.
     """
@@ -95,6 +97,10 @@ class Sums(msgspec.Struct, omit_defaults=True):
     alarms_by_check: dict[str, int] = field(default_factory=dict)
     healed_by_check: dict[str, int] = field(default_factory=dict)
     pages_by_check: dict[str, int] = field(default_factory=dict)
+    alarms_by_name: dict[str, int] = field(default_factory=dict)
+    healed_by_name: dict[str, int] = field(default_factory=dict)
+    pages_by_name: dict[str, int] = field(default_factory=dict)
+    to_acknowledge_by_author: dict[str, Durations] = field(default_factory=dict)
     outages: list[LongOutage] = field(default_factory=list)
     people: dict[str, PersonSums] = field(default_factory=dict)
 
@@ -106,6 +112,11 @@ class Sums(msgspec.Struct, omit_defaults=True):
         _add_counts(self.alarms_by_check, other.alarms_by_check)
         _add_counts(self.healed_by_check, other.healed_by_check)
         _add_counts(self.pages_by_check, other.pages_by_check)
+        _add_counts(self.alarms_by_name, other.alarms_by_name)
+        _add_counts(self.healed_by_name, other.healed_by_name)
+        _add_counts(self.pages_by_name, other.pages_by_name)
+        for author, durations in other.to_acknowledge_by_author.items():
+            self.to_acknowledge_by_author.setdefault(author, Durations()).add(durations)
         self.outages = candidates_for_longest([*self.outages, *other.outages])
         for contact, sums in other.people.items():
             own = self.person(contact)
@@ -116,11 +127,16 @@ class Sums(msgspec.Struct, omit_defaults=True):
         return self.people.setdefault(contact, PersonSums())
 
     def drop_quieter_checks(self) -> None:
-        """Save space by keeping per-entity counts only for the noisier half of the entities. Totals do not change."""
-        checks = sorted(self.alarms_by_check | self.pages_by_check, key=lambda x: self.alarms_by_check.get(x, 0))
-        for entity_id in checks[: ceil(len(checks) / 2)]:
-            for counts in (self.alarms_by_check, self.healed_by_check, self.pages_by_check):
-                counts.pop(entity_id, None)
+        """Save space by keeping only the noisier half of the entities and of the alert names. Totals do not change."""
+        _drop_quieter_half(self.alarms_by_check, self.healed_by_check, self.pages_by_check)
+        _drop_quieter_half(self.alarms_by_name, self.healed_by_name, self.pages_by_name)
+
+
+def _drop_quieter_half(alarms: dict[str, int], healed: dict[str, int], pages: dict[str, int]) -> None:
+    keys = sorted(alarms | pages, key=lambda key: alarms.get(key, 0))
+    for key in keys[: ceil(len(keys) / 2)]:
+        for counts in (alarms, healed, pages):
+            counts.pop(key, None)
 
 
 SumsBySubject = defaultdict[str, Sums]

@@ -8,7 +8,15 @@ from datetime import date
 from typing import NamedTuple, TypeVar
 
 from canopsis.core.business_services.figures import SlaFigures
-from canopsis.core.reports.report import PeriodReport, ReportFigures, TimeFigures, Workload, WorkloadFigures
+from canopsis.core.reports.report import (
+    NoisyAlert,
+    NoisyCheck,
+    PeriodReport,
+    ReportFigures,
+    TimeFigures,
+    Workload,
+    WorkloadFigures,
+)
 from canopsis.core.reports.subjects import KINDS
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.zones import local, zone_of
@@ -61,9 +69,12 @@ def document_of(report: PeriodReport, people: Sequence[Workload] | None, texts: 
     """Lay out a report. ``texts`` is ``report_texts.ENGLISH`` or a translation of it."""
     writer = _Writer(report, texts)
     sections = (
-        *(writer.sla(), writer.response_times(), writer.funnel(), writer.outages(), writer.noisiest()),
+        *(writer.sla(), writer.response_times(), writer.funnel(), writer.outages()),
+        writer.noisiest("noisiest_alerts", report.noisiest_alerts),
+        writer.noisiest("noisiest", report.noisiest_checks),
         writer.repairs(),
         writer.people(people or ()),
+        writer.acknowledgements(people or ()),
     )
     return ReportDocument(
         title=writer.title(),
@@ -167,15 +178,25 @@ class _Writer:
         def row(name: str) -> list[str]:
             current: TimeFigures = getattr(self._report.current, f"time_{name}")
             previous: TimeFigures | None = getattr(self._report.previous, f"time_{name}", None)
-            return [
-                self.words[name],
-                _with_previous(current, previous, lambda x: self._number(x.count)),
-                _with_previous(current, previous, lambda x: self._duration(x.median)),
-                _with_previous(current, previous, lambda x: self._duration(x.p90)),
-                _with_previous(current, previous, lambda x: self._duration(x.mean)),
-            ]
+            return [self.words[name], *self._time_cells(current, previous)]
 
         return Table(self.words["response"], self._list("response_columns"), [row("to_acknowledge"), row("to_recover")])
+
+    def acknowledgements(self, workloads: Sequence[Workload]) -> Table:
+        rows = []
+        for workload in sorted(workloads, key=lambda workload: workload.name):
+            if workload.current.time_to_acknowledge.count:
+                previous = workload.previous.time_to_acknowledge if workload.previous else None
+                rows.append([workload.name, *self._time_cells(workload.current.time_to_acknowledge, previous)])
+        return Table(self.words["acknowledgements"], self._list("acknowledgements_columns"), rows)
+
+    def _time_cells(self, current: TimeFigures, previous: TimeFigures | None) -> list[str]:
+        return [
+            _with_previous(current, previous, lambda x: self._number(x.count)),
+            _with_previous(current, previous, lambda x: self._duration(x.median)),
+            _with_previous(current, previous, lambda x: self._duration(x.p90)),
+            _with_previous(current, previous, lambda x: self._duration(x.mean)),
+        ]
 
     def funnel(self) -> Table:
         return self._totals("funnel", ("events", "alarms", "incidents", "pages"))
@@ -199,7 +220,7 @@ class _Writer:
             rows.append([outage.name, self._time(outage.start), lasted, followers, person, outage.ticket])
         return Table(self.words["outages"], self._list("outage_columns"), rows)
 
-    def noisiest(self) -> Table:
+    def noisiest(self, title: str, ranked: Sequence[NoisyCheck | NoisyAlert]) -> Table:
         rows = [
             [
                 check.name,
@@ -207,9 +228,9 @@ class _Writer:
                 self._share(check.healed_untouched, check.alarms),
                 UNKNOWN if self._report.current.pages is None else self._number(check.pages),
             ]
-            for check in self._report.noisiest_checks
+            for check in ranked
         ]
-        return Table(self.words["noisiest"], self._list("noisiest_columns"), rows)
+        return Table(self.words[title], self._list(f"{title}_columns"), rows)
 
     def people(self, workloads: Sequence[Workload]) -> Table:
         def cells(figures: WorkloadFigures) -> list[int]:

@@ -114,7 +114,7 @@ class Summing:
         checks, stop, working = ctx.ask(
             activity.count_checks, Period(left.start, end), self._failed.attempt, self._host_alarms
         )
-        unread = checks.keys() - self._entities.keys()
+        unread = {entity_id for entity_id, _ in checks} - self._entities.keys()
         self._entities |= ctx.ask(activity.entity_fields, unread, settings.site_info, self._failed.attempt)
         summed = sum_events(checks, self._entities, settings.site_info)
         if (pages_since := max(left.start, done.pages_since or 0)) < stop:

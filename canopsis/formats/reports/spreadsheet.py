@@ -8,7 +8,8 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import structs
 
-from canopsis.core.reports.report import PeriodReport, Workload
+from canopsis.core.reports.hours import COLUMNS, OnCallHours
+from canopsis.core.reports.report import PeriodReport, TimeFigures, Workload
 from canopsis.core.schedules.zones import local, zone_of
 from canopsis.formats.entities.cells import encode_value
 
@@ -34,19 +35,18 @@ def _rows(report: PeriodReport, people: Sequence[Workload]) -> Iterator[Row]:
     for name in (*_TOTALS, *report.repair_figures):
         yield "totals", None, name, getattr(current, name), getattr(previous, name, None)
     for section in ("time_to_acknowledge", "time_to_recover"):
-        earlier = getattr(previous, section, None)
-        for name, value in structs.asdict(getattr(current, section)).items():
-            yield section, None, name if name == "count" else f"{name}_seconds", value, getattr(earlier, name, None)
+        yield from _time_rows(section, None, getattr(current, section), getattr(previous, section, None))
     for day in report.days:
         yield "days", str(day.day), "incidents", day.incidents, day.previous
     for outage in report.longest_outages:
         seconds = round((report.created if outage.stop is None else outage.stop) - outage.start)
         name = f"{outage.name} {local(outage.start, zone):%Y-%m-%d %H:%M}"
         yield "longest_outages", name, "seconds_so_far" if outage.stop is None else "seconds", seconds, None
-    for check in report.noisiest_checks:
-        yield "noisiest_checks", check.name, "alarms", check.alarms, check.previous_alarms
-        yield "noisiest_checks", check.name, "healed_untouched", check.healed_untouched, None
-        yield "noisiest_checks", check.name, "pages", None if current.pages is None else check.pages, None
+    for section in ("noisiest_checks", "noisiest_alerts"):
+        for noisy in getattr(report, section):
+            yield section, noisy.name, "alarms", noisy.alarms, noisy.previous_alarms
+            yield section, noisy.name, "healed_untouched", noisy.healed_untouched, None
+            yield section, noisy.name, "pages", None if current.pages is None else noisy.pages, None
     for sla in report.sla:
         for name in ("availability", "target", "met"):
             yield "sla", sla.current.name, name, getattr(sla.current, name), getattr(sla.previous, name, None)
@@ -58,6 +58,15 @@ def _rows(report: PeriodReport, people: Sequence[Workload]) -> Iterator[Row]:
             sla.previous and sla.previous.seconds.down,
         )
     for person in people:
-        for name, value in structs.asdict(person.current).items():
+        counts = structs.asdict(person.current)
+        to_acknowledge = counts.pop("time_to_acknowledge")
+        for name, value in counts.items():
             figure = "on_call_seconds" if name == "on_call" else name
             yield "people", person.name, figure, value, getattr(person.previous, name, None)
+        earlier = person.previous.time_to_acknowledge if person.previous else None
+        yield from _time_rows("time_to_acknowledge_by_person", person.name, to_acknowledge, earlier)
+
+
+def _time_rows(section: str, name: str | None, current: TimeFigures, previous: TimeFigures | None) -> Iterator[Row]:
+    for field, value in structs.asdict(current).items():
+        yield section, name, field if field == "count" else f"{field}_seconds", value, getattr(previous, field, None)

@@ -359,6 +359,7 @@ class Head(msgspec.Struct):
     connector: str = ""
     alert_fingerprint: Any = ""
     alert_starts: Any = None
+    alert_team: Any = ""
     sent_timestamp: float | None = None
 
 

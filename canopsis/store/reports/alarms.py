@@ -12,7 +12,8 @@ from pymongo import ASCENDING
 
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.steps import restore_steps
-from canopsis.core.reports import alarm_sums
+from canopsis.core.reports import alarm_sums, alert_facts
+from canopsis.core.reports.alert_facts import TeamResolver
 from canopsis.core.reports.report_settings import ReportSettings
 from canopsis.core.reports.sums import SumsBySubject
 from canopsis.core.schedules.periods import DAY, midnight
@@ -21,6 +22,7 @@ from canopsis.store import alarms
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
+from canopsis.store.references import read_names
 from canopsis.store.runbooks import runs
 
 MAX_SEGMENTS = 200
@@ -46,16 +48,18 @@ def sum_by_ids(db: Store, day: date, alarm_ids: Sequence[str], settings: ReportS
 
 
 def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSettings) -> tuple[SumsBySubject, str]:
-    of_subjects = ["team", "business_services", f"infos.{settings.site_info}"]
+    of_subjects = ["team", "business_services", f"infos.{settings.site_info}", *alert_facts.FIELDS]
+    resolve_team = read_names(db).resolve_team
     followers = defaultdict(list)
     with store_errors("summing alarms"):
         rows = db[alarms.COLLECTION]
-        documents = list(rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE))
+        cursor = rows.find(condition, [*alarm_sums.FIELDS, *of_subjects], batch_size=_BATCH_SIZE)
+        documents = [_with_alert_facts(alarm, resolve_team) for alarm in cursor]
         incidents = [alarm for alarm in documents if alarm_sums.is_incident(alarm)]
         for part in _in_batches(incidents):
             wanted = {"cause.alarm_id": {"$in": [alarm["_id"] for alarm in part]}}
             for follower in rows.find(wanted, ["cause.alarm_id", *of_subjects], batch_size=_BATCH_SIZE):
-                followers[follower["cause"]["alarm_id"]].append(follower)
+                followers[follower["cause"]["alarm_id"]].append(_with_alert_facts(follower, resolve_team))
             _restore_needed_steps(db, part)
         for part in _in_batches(documents) if db[runs.COLLECTION].find_one({}, ["_id"]) else ():
             results = runs.automatic_results(db, [alarm["_id"] for alarm in part])
@@ -63,6 +67,15 @@ def _sum_matching(db: Store, condition: Document, day: date, settings: ReportSet
                 alarm["automatic_run"] = results.get(alarm["_id"])
     revision = _revision([alarm["rev"] for alarm in documents if alarm["open"]])
     return alarm_sums.sum_alarms(day, documents, followers, settings.site_info), revision
+
+
+def _with_alert_facts(alarm: Document, resolve_team: TeamResolver) -> Document:
+    """Add the teams and names of an alarm's alerts, in place. Each team gets its id, so that it counts only once."""
+    alarm |= alert_facts.find_alert_facts(alarm, resolve_team)
+    alarm["team"] = alarm.get("team") and resolve_team(alarm["team"])
+    # A day's alarms are in memory together, and the labels would be most of that.
+    alarm.pop("alert_labels", None)
+    return alarm
 
 
 def _in_batches(documents: Sequence[Document]) -> Iterator[Sequence[Document]]:

@@ -57,6 +57,12 @@ def update(**fields: object) -> Operation:
     return Upsert(SUMS, {operator: fields for operator, fields in changes.items() if fields})
 
 
+def request_recount(db: Store) -> None:
+    """Migration: have the alarms of every day summed again, in the background. Raises StoreError."""
+    with store_errors("writing the progress of reports"):
+        db[COLLECTION].update_one({"_id": SUMS}, {"$set": {"settings": ""}})
+
+
 def schedule_states(db: Store) -> dict[str, ScheduleState]:
     with store_errors("reading the progress of reports"):
         documents = list(db[COLLECTION].find({"_id": {"$ne": SUMS}}))

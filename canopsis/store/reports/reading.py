@@ -18,17 +18,19 @@ from canopsis.core.reports.report import (
     Workload,
     build_report,
     build_workloads,
+    group_acknowledgements,
 )
 from canopsis.core.reports.report_settings import DEFAULT, DEFAULT_SETTINGS, ReportSettings
-from canopsis.core.reports.subjects import ON_CALL
+from canopsis.core.reports.subjects import ON_CALL, Subject
 from canopsis.core.reports.sums import Sums
 from canopsis.core.reports.trends import find_trends
 from canopsis.core.rules.rule import ConfigKind, D, parse
 from canopsis.core.schedules.periods import CalendarPeriod, midnight
 from canopsis.errors import InputError
-from canopsis.store import disk_reserve, display_names, rules
+from canopsis.store import disk_reserve, display_names, rules, shift_record
 from canopsis.store.business_services import figures, history
 from canopsis.store.mongo.client import Store
+from canopsis.store.references import read_names
 from canopsis.store.reports import progress, retention, sums
 
 
@@ -41,10 +43,28 @@ def _read_rules(db: Store, kind: ConfigKind[D]) -> dict[str, D]:
     return {name: parse(kind.struct, rules.without_metadata(x)) for name, x in stored.items() if not x.get("unusable")}
 
 
+def list_subjects(db: Store) -> list[Subject]:
+    """Return the subjects that have a report: the declared teams, and all that has sums. Raises StoreError."""
+    resolve_team = read_names(db).resolve_team
+    subjects = {Subject("team", team_id) for team_id in rules.saved_times(db, team.KIND.name)}
+    for kind, name in map(Subject.of_key, sums.subjects(db)):
+        subjects.add(Subject(kind, resolve_team(name) if kind == "team" else name))
+    return sorted(subjects)
+
+
+def _find_keys(db: Store, subject: Subject) -> set[str]:
+    """Return the keys of a subject's sums. Those of a team can be under other spellings of its id or name."""
+    if subject.kind != "team":
+        return {subject.key}
+    resolve_team = read_names(db).resolve_team
+    teams = (stored for stored in map(Subject.of_key, sums.subjects(db)) if stored.kind == "team")
+    return {subject.key, *(stored.key for stored in teams if resolve_team(stored.name) == subject.name)}
+
+
 def report(db: Store, request: ReportRequest) -> PeriodReport:
     """Return the report of a period. Raises InputError, StoreError."""
-    key, period = request.subject.key, request.period
-    both = sums.read(db, key, period), sums.read(db, key, period.previous())
+    keys, period = _find_keys(db, request.subject), request.period
+    both = sums.read(db, keys, period), sums.read(db, keys, period.previous())
     built = build_report(request, both, _coverage(db, request), _sla_results(db, request))
     built.events_incomplete = disk_reserve.overlaps(db, (built.previous or built.current).start, built.current.stop)
     built.trends = find_trends(built)
@@ -108,19 +128,31 @@ def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
 def workloads(db: Store, request: ReportRequest) -> list[Workload]:
     """Return the urgent notifications and on-call time of each person in the requested report. Raises StoreError."""
     subject, earlier = request.subject, request.period.previous()
+    keys, contacts = _find_keys(db, subject), _read_rules(db, contact.KIND)
 
     def with_on_call(period: CalendarPeriod) -> tuple[Sums, set[str]]:
-        summed = Sums(people=sums.read(db, subject.key, period).people)
-        paged = set(summed.people)
-        summed.add(sums.read(db, ON_CALL, period))
-        return summed, paged
+        summed = sums.read(db, keys, period)
+        involved = {*summed.people, *group_acknowledgements(summed, contacts)}
+        summed.add(sums.read(db, [ON_CALL], period))
+        return summed, involved
 
     (current, listed), (previous, _) = with_on_call(request.period), with_on_call(earlier)
     if not subject.kind:
-        listed = set(current.people)
+        listed |= set(current.people)
     elif subject.kind == "team" and (own := _read_rules(db, team.KIND).get(subject.name)):
         listed |= set(own.members)
     since = _coverage(db, request).pages_since
     is_deleted = sums.needs_days_before(earlier, retention.first_kept_day(db))
     has_previous = since is not None and since < earlier.in_zone(request.settings.zone).stop and not is_deleted
-    return build_workloads(listed, current, previous if has_previous else None, _read_rules(db, contact.KIND))
+    other_names = _find_other_names(db, listed - contacts.keys(), request)
+    return build_workloads(listed, current, previous if has_previous else None, contacts, other_names=other_names)
+
+
+def _find_other_names(db: Store, ids: set[str], request: ReportRequest) -> dict[str, str]:
+    """Return the names of logins, and those that deleted contacts had in their shifts. Raises StoreError."""
+    names = display_names.find_person_names(db, ids)
+    records = shift_record.read(db, request.period.in_zone(request.settings.zone), request.now) if ids else {}
+    for record in records.values():
+        for version in record.versions:
+            names |= version.names
+    return names

@@ -7,7 +7,7 @@ event, notification and on-call counts, a month's from its days, and a year's fr
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from datetime import date
 
 import msgspec
@@ -75,12 +75,14 @@ def of_parts(db: Store, period: str) -> SumsBySubject:
         return added_up(item for document in cursor for item in decode(document["z"]).items())
 
 
-def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
-    """Return the report totals of a subject, such as a team or a site, over any period. Raises StoreError."""
-    ids = [f"{part} {subject}" for part in _largest_parts(period.first, period.stop)]
+def read(db: Store, keys: Collection[str], period: CalendarPeriod) -> Sums:
+    """Add up the report totals that are stored under some keys, over any period. Raises StoreError."""
+    ids = [f"{part} {key}" for part in _largest_parts(period.first, period.stop) for key in keys]
+    total = Sums()
     with store_errors("reading the sums of reports"):
-        cursor = db[COLLECTION].find({"_id": {"$in": ids}})
-        return added_up(item for document in cursor for item in decode(document["z"]).items())[subject]
+        for document in db[COLLECTION].find({"_id": {"$in": ids}}):
+            total.add(decode(document["z"])[document["subject"]])
+    return total
 
 
 def needs_days_before(period: CalendarPeriod, day: date) -> bool:

@@ -38,9 +38,11 @@ export function Report({ report, people }) {
       <section class="card"><h3>${t("From events to pages")}</h3><${Funnel} report=${report} /></section>
       <${SlaResults} report=${report} />
       <${Outages} report=${report} />
+      <${NoisiestAlerts} report=${report} />
       <${NoisiestChecks} report=${report} alarms=${alarms} />
       <${Repairs} report=${report} />
       <${People} people=${people} />
+      <${Acknowledgements} people=${people} />
     </div>
     <p class="notes">${t("A problem is an alarm or a group of alarms, unless it stayed muted. A page is a delivered message that asks for attention. Figures in brackets are those of the period before.")}</p>`;
 }
@@ -105,13 +107,25 @@ const Figures = ({ title, header, rows, isWide = false, note }) =>
       <tbody>${rows.map(([name, ...cells]) => html`<tr><th scope="row">${name}</th>${cells.map((each) => html`<td>${each}</td>`)}</tr>`)}</tbody></table></div>
     ${note && html`<p class="notes">${note}</p>`}</section>`;
 
+/** @param {Item} both an object with `current` and `previous` @param {string} name the field that has the times */
+const timeCells = (both, name) => [
+  compared(both, (each) => count(each[name].count)),
+  ...["median", "p90", "mean"].map((figure) => compared(both, (each) => duration(each[name][figure]))),
+];
+
+/** @param {{people: Item[]}} props */
+function Acknowledgements({ people }) {
+  const rows = people
+    .filter((person) => person.current.time_to_acknowledge.count > 0)
+    .sort((first, second) => first.name.localeCompare(second.name, locale()))
+    .map((person) => [person.name, ...timeCells(person, "time_to_acknowledge")]);
+  const header = [t("Person"), t("Problems"), t("Median"), t("90th percentile"), t("Mean")];
+  return html`<${Figures} title=${t("Time to acknowledge by person")} header=${header} rows=${rows} isWide />`;
+}
+
 /** @param {{report: Item}} props */
 function ResponseTimes({ report }) {
-  const row = (/** @type {string} */ label, /** @type {string} */ name) => [
-    label,
-    compared(report, (each) => count(each[name].count)),
-    ...["median", "p90", "mean"].map((figure) => compared(report, (each) => duration(each[name][figure]))),
-  ];
+  const row = (/** @type {string} */ label, /** @type {string} */ name) => [label, ...timeCells(report, name)];
   const rows = [row(t("To acknowledge"), "time_to_acknowledge"), row(t("To recover"), "time_to_recover")];
   const header = ["", t("Problems"), t("Median"), t("90th percentile"), t("Mean")];
   const { ongoing } = report.current;
@@ -157,13 +171,25 @@ function Outages({ report }) {
   return html`<${Figures} title=${t("Longest outages")} header=${header} rows=${rows} isWide=${true} />`;
 }
 
+/** @param {Item} report @param {Item} noisy a check or an alert name */
+const noiseCells = (report, noisy) => [
+  html`${number(noisy.alarms)} ${noisy.previous_alarms !== null && html`<small>(${number(noisy.previous_alarms)})</small>`}`,
+  share(noisy.healed_untouched, noisy.alarms),
+  report.current.pages === null ? UNKNOWN : number(noisy.pages),
+];
+
+/** @param {{report: Item}} props */
+function NoisiestAlerts({ report }) {
+  const rows = report.noisiest_alerts.map((/** @type {Item} */ alert) => [alert.name, ...noiseCells(report, alert)]);
+  const header = [t("Alert"), t("Alarms"), t("Healed untouched"), t("Pages")];
+  return html`<${Figures} title=${t("Noisiest alerts")} header=${header} rows=${rows} isWide />`;
+}
+
 /** @param {{report: Item, alarms: (filter?: Filter) => Filter}} props */
 function NoisiestChecks({ report, alarms }) {
   const rows = report.noisiest_checks.map((/** @type {Item} */ each) => [
     anchor(alarms({ entity_id: each.entity_id }), each.name),
-    html`${number(each.alarms)} ${each.previous_alarms !== null && html`<small>(${number(each.previous_alarms)})</small>`}`,
-    share(each.healed_untouched, each.alarms),
-    report.current.pages === null ? UNKNOWN : number(each.pages),
+    ...noiseCells(report, each),
   ]);
   const header = [t("Check"), t("Alarms"), t("Healed untouched"), t("Pages")];
   const note = anchor({ screen: "suggestions" }, t("See what would make them quieter"));

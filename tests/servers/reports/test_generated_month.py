@@ -115,9 +115,10 @@ def test_report_figures_match_a_recount_despite_repeated_engine_crashes(site, mo
         assert [(x["alarm_id"], x["start"], x["stop"]) for x in report["longest_outages"]] == expected.longest(site.now)
         noisiest = [(x["entity_id"], x["alarms"], x["healed_untouched"], x["pages"]) for x in report["noisiest_checks"]]
         assert noisiest == expected.noisiest()
-        people = {
-            name: +Counter(own | {"on_call": 0}) for name, own in site.people(f"period={period}&{subject}").items()
-        }
+        workloads = site.people(f"period={period}&{subject}")
+        to_acknowledge = {name: own.pop("time_to_acknowledge") for name, own in workloads.items()}
+        assert to_acknowledge["ann"] == figures["time_to_acknowledge"]
+        people = {name: +Counter(own | {"on_call": 0}) for name, own in workloads.items()}
         assert {name: own for name, own in people.items() if own} == expected.people()
 
     year = reports["2037", ""]["current"]

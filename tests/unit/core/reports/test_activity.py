@@ -73,7 +73,6 @@ def test_time_on_call_follows_overrides_and_counts_two_rotas_once():
 
 def test_events_count_for_each_site_and_business_service_of_their_entity():
     entities = {"a": {"infos": {"site": ["paris", "lyon"]}, "business_services": ["shop"]}}
-    event_counts = {
-        key: sums.counts["events"] for key, sums in sum_events({"a": 2, "gone": 3}, entities, "site").items()
-    }
+    by_subject = sum_events({("a", ""): 2, ("gone", ""): 3}, entities, "site")
+    event_counts = {key: sums.counts["events"] for key, sums in by_subject.items()}
     assert event_counts == {EVERYTHING: 5, "site:paris": 2, "site:lyon": 2, "business_service:shop": 2}
