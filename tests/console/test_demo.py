@@ -425,7 +425,9 @@ def test_a_report_links_to_its_alarms_and_is_saved_as_pdf(visitor, site):
     assert report["current"]["alarms"] - report["current"]["incidents"] > 50
     visitor.take_picture("demo-report")
     page.get_by_label("Team, site or business service").select_option("team:demo-web")
-    expect(page.get_by_role("region", name="People").get_by_role("rowheader")).to_have_count(4)
+    people = site.web.get("/api/v1/report/people?team=demo-web").json["data"]
+    expect(page.get_by_role("region", name="People").get_by_role("rowheader")).to_have_text([x["name"] for x in people])
+    expect(page.get_by_role("region", name="Time to acknowledge by person")).to_contain_text("Hugo Martin")
     expect(page.get_by_role("region", name="SLA")).to_contain_text("Storefront")
     assert visitor.accessibility_violations() == []
     with page.expect_download() as download:
@@ -437,6 +439,28 @@ def test_a_report_links_to_its_alarms_and_is_saved_as_pdf(visitor, site):
     noisiest.get_by_role("link").click()
     expect(page.locator(".row").first).to_be_visible()
     assert site.alarms(page.url.partition("screen=alarms")[2]) == count
+
+
+def test_a_manager_reads_and_saves_the_hours_on_call_of_a_team(visitor, canopsis, tmp_path):
+    page, day = visitor.page, str(date.today() - timedelta(days=3))
+    visitor.open(f"screen=on-call-hours&period={day}/{day}")
+    page.get_by_label("Team or rota").select_option("team:demo-network")
+    page.get_by_label("Night begins").fill("20:00")
+    expect(page.get_by_role("cell", name="First on call").first).to_be_visible()
+    expect(page.locator("tbody tr").filter(has_not_text="Network")).to_have_count(0)
+    assert visitor.accessibility_violations() == []
+    visitor.take_picture("demo-hours")
+    with page.expect_download() as download:
+        page.get_by_role("link", name="CSV").click()
+    rows = list(csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines()))
+    expect(page.get_by_role("rowheader")).to_have_text([row["name"] for row in rows])
+
+    options = "--period", f"{day}/{day}", "--team", "demo-network", "--night", "20:00-08:00"
+    assert canopsis("reports", "hours", str(tmp_path / "hours.csv"), *options)[0] == 0
+    assert (tmp_path / "hours.csv").read_bytes() == download.value.path().read_bytes()
+    assert re.search(
+        rf"^{rows[0]['name']} .* {rows[0]['total']} ", canopsis("reports", "hours", *options)[1], re.MULTILINE
+    )
 
 
 def test_the_demo_shows_a_failed_repair_and_reports_saved_pages(browser, site, visitor, canopsis):

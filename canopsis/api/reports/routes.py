@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from canopsis.api.alarms.routes import ALARM_WITH_STEPS
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.reports import report, timeline
+from canopsis.api.reports import hours, report, timeline
+from canopsis.core.reports.hours import OnCallHours
 from canopsis.core.reports.report import PeriodReport, Workload
 
 resource = Resource("reports", service="reports")
@@ -26,6 +27,27 @@ resource.get(
     answer=Workload,
     paged=True,
 )(report.list_workloads)
+
+resource.get(
+    "/report/hours",
+    "Show each person's hours on call in a period, by position, night, weekend and holiday.",
+    role="admin",
+    subject=report.WORKLOAD,
+    bounded=True,
+    query=hours.HoursQuery,
+    answer=OnCallHours,
+)(hours.show_hours)
+
+resource.get(
+    "/report/hours/export",
+    "Download each person's hours on call as CSV.",
+    role="admin",
+    subject=report.WORKLOAD,
+    bounded=True,
+    query=hours.HoursQuery,
+    answer=str,
+    media="text/csv",
+)(hours.export_hours)
 
 resource.get(
     "/report/export",

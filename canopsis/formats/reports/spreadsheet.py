@@ -1,10 +1,10 @@
-"""Writes a report as CSV, with one figure in each row, so that a pivot table can use it."""
+"""Writes a report, or the hours on call, as CSV."""
 
 from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec import structs
 
@@ -21,9 +21,29 @@ _TOTALS = ("events", "alarms", "incidents", "pages", "healed_untouched", "never_
 
 
 def write(report: PeriodReport, people: Sequence[Workload]) -> bytes:
+    """Write a report with one figure in each row, so that a pivot table can use it."""
+    return _encode(HEADER, ([section, *map(encode_value, cells)] for section, *cells in _rows(report, people)))
+
+
+def write_hours(hours: OnCallHours) -> bytes:
+    """Write the hours on call with one row for each person and position."""
+    header = ("first_day", "last_day", "contact", "name", "position", *COLUMNS, "rotas", "timezones")
+    rows = (
+        [
+            str(hours.first_day),
+            str(hours.last_day),
+            *map(encode_value, (person.contact, person.name, person.position)),
+            *(f"{getattr(person, column):.2f}" for column in COLUMNS),
+            *(encode_value(", ".join(names)) for names in (person.rotas, person.timezones)),
+        ]
+        for person in hours.people
+    )
+    return _encode(header, rows)
+
+
+def _encode(header: Sequence[str], rows: Iterable[Sequence[str]]) -> bytes:
     text = io.StringIO()
-    rows = ([section, *map(encode_value, cells)] for section, *cells in _rows(report, people))
-    csv.writer(text).writerows([HEADER, *rows])
+    csv.writer(text).writerows([header, *rows])
     # Excel reads a file as UTF-8 only if it begins with a byte order mark.
     return text.getvalue().encode("utf-8-sig")
 

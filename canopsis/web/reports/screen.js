@@ -41,7 +41,7 @@ export function Reports() {
   const edit = () => editSettings(() => setRevision(revision + 1)).catch(complain);
   return html`<main class="things report">
     <div class="tools"><h1>${t("Reports")}</h1>
-      <${PeriodChoice} period=${period} />
+      <${PeriodChoice} period=${period} first=${[["", t("Last week")], [thisWeek(), t("This week")]]} />
       <${SubjectChoice} query=${query} subjects=${subjects} />
       <span class="count"></span>
       <span class="downloads">${t("Download")} ${["pdf", "csv", "json"].map(file)}</span>
@@ -62,12 +62,12 @@ function Loaded({ query }) {
   </section>`;
 }
 
-/** @param {{period: string}} props */
-function PeriodChoice({ period }) {
+/** @param {{period: string, first: string[][]}} props `first` has the names and labels of the choices before the months */
+export function PeriodChoice({ period, first }) {
   const days = period.includes("/") ? period.split("/") : null;
   const daysAgo = (/** @type {number} */ count) => localTime(Date.now() - count * DAY_MS).split("T")[0];
   const otherDays = days ? period : `${daysAgo(14)}/${daysAgo(1)}`;
-  const choices = [["", t("Last week")], [thisWeek(), t("This week")], ...recentPeriods(), [otherDays, t("Other days")]];
+  const choices = [...first, ...recentPeriods(), [otherDays, t("Other days")]];
   if (!choices.some(([name]) => name === period)) choices.unshift([period, period]);
   const dayField = (/** @type {string} */ label, /** @type {number} */ index) => {
     const set = (/** @type {any} */ { currentTarget: field }) => {
