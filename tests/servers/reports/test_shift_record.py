@@ -193,6 +193,7 @@ def test_the_csv_file_has_last_months_hours_and_keeps_names_as_text(site):
     send(site, "PATCH", "/contacts/bob", {"name": "=Bob"})
     site.now = at("2037-12-02T00:00:00Z")
     response = site.get("/report/hours/export")
+    assert response.status == 200
     assert response.headers["Content-Disposition"] == 'attachment; filename="on-call-hours-2037-11.csv"'
     header, first, *_ = csv.reader(io.StringIO(response.data.decode("utf-8-sig")))
     assert dict(zip(header, first, strict=True)) == {
