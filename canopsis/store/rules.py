@@ -312,6 +312,7 @@ def add_former_names(db: Store, kind: str, rule_id: str, names: Sequence[str]) -
     _write_versioned(
         db,
         kind,
+        [rule_id],
         lambda session: db[COLLECTION].find_one_and_update({"_id": _key(kind, rule_id)}, change, session=session),
     )
 
