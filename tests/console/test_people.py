@@ -39,7 +39,9 @@ def test_a_person_is_added_changed_joined_and_let_go(admin, site):
         page.get_by_role("button", name=name, exact=True).last.click()
 
     admin.open("screen=contacts")
-    expect(page.locator(".people-pairs")).to_contain_text("Does the login bcrew (Bo Crew) belong to Bo Crew?")
+    expect(page.locator(".people-pairs")).to_contain_text(
+        "bcrew (Bo Crew, bo@elsewhere.test) belong to Bo Crew (bo@crew.test)?"
+    )
     admin.take_picture("people")
     assert admin.accessibility_violations(["light"]) == []
     press("One person")
@@ -54,6 +56,7 @@ def test_a_person_is_added_changed_joined_and_let_go(admin, site):
     assert site.web.call("POST", f"{API}/login", None, login).status == 200
     press("Done")
     press("Edit")
+    expect(dialog.get_by_label("Phone")).to_have_value("")
     dialog.get_by_label("Mail address").fill("wang@crew.test")
     press("Save")
     expect(page.get_by_role("row", name="王伟")).to_contain_text("wang@crew.test")

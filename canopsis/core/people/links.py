@@ -58,8 +58,10 @@ class PersonPair(msgspec.Struct, frozen=True, kw_only=True):
 
     contact: str
     contact_name: str
+    contact_mail: str = ""
     login: str
     login_name: str
+    login_mail: str = ""
     doubt: Annotated[Doubt | None, Meta(description="Why they were not joined automatically.")]
 
 
@@ -110,8 +112,10 @@ class _PairFinder:
                     yield PersonPair(
                         contact=contact.id,
                         contact_name=contact.name or contact.id,
+                        contact_mail=", ".join(list_mails(contact)),
                         login=login.id,
                         login_name=login.name or login.id,
+                        login_mail=login.mail,
                         doubt=self._find_doubt(contact, login),
                     )
 

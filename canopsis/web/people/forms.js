@@ -30,10 +30,10 @@ function profileFields() {
   const { name, mail, timezone, phone } = component("PersonChange").properties;
   const choices = ["", ...zones()];
   return {
-    name,
-    mail: { ...mail, title: "Mail address" },
+    name: { ...name, default: "" },
+    mail: { ...mail, default: "", title: "Mail address" },
     timezone: { ...timezone, default: "", enum: choices, "x-labels": new Map(choices.map((zone) => [zone, zone])) },
-    phone,
+    phone: { ...phone, default: "" },
   };
 }
 

@@ -7,7 +7,7 @@ import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { complain } from "../ui/toast.js";
 
-/** @typedef {{contact: string, contact_name: string, login: string, login_name: string, doubt: string | null}} Pair */
+/** @typedef {Record<string, any>} Pair */
 
 const PAIRS = "/api/v1/people-pairs";
 
@@ -23,15 +23,21 @@ const DOUBTS = [
   { name: "rights", label: "Joining them limits the Acknowledge links in the contact's pages to the rights of the login." },
 ];
 
+/** @param {string} name @param {string[]} details */
+function withDetails(name, ...details) {
+  const shown = details.filter((detail) => detail && detail !== name);
+  return shown.length ? `${name} (${shown.join(", ")})` : name;
+}
+
 /** @param {{decided: () => void}} props */
 export function Pairs({ decided }) {
   /** @type {Pair[]} */
   const pairs = usePage(PAIRS).page?.data ?? [];
   if (!pairs.length) return "";
-  const row = (/** @type {Pair} */ { contact, contact_name, login, login_name, doubt }) => {
+  const row = (/** @type {Pair} */ { contact, contact_name, contact_mail, login, login_name, login_mail, doubt }) => {
     const decide = (/** @type {boolean} */ same) => post(PAIRS, { contact, login, same }).then(decided, complain);
-    const owner = login_name === login ? login : `${login} (${login_name})`;
-    return html`<li><b>${t("Does the login {login} belong to {name}?", { login: owner, name: contact_name })}</b>
+    const values = { login: withDetails(login, login_name, login_mail), name: withDetails(contact_name, contact_mail) };
+    return html`<li><b>${t("Does the login {login} belong to {name}?", values)}</b>
       <p>${t(DOUBTS.find(({ name }) => name === doubt)?.label ?? "")}</p>
       ${
         may(operation("POST", PAIRS)) &&
