@@ -425,8 +425,9 @@ def test_a_report_links_to_its_alarms_and_is_saved_as_pdf(visitor, site):
     assert report["current"]["alarms"] - report["current"]["incidents"] > 50
     visitor.take_picture("demo-report")
     page.get_by_label("Team, site or business service").select_option("team:demo-web")
-    people = site.web.get("/api/v1/report/people?team=demo-web").json["data"]
-    expect(page.get_by_role("region", name="People").get_by_role("rowheader")).to_have_text([x["name"] for x in people])
+    expect(page.get_by_role("region", name="Noisiest checks")).not_to_contain_text("db-lyo-1")
+    for member in ("Hugo Martin", "Inès Garcia", "Sara Haddad", "Tom Leroy"):
+        expect(page.get_by_role("region", name="People")).to_contain_text(member)
     expect(page.get_by_role("region", name="Time to acknowledge by person")).to_contain_text("Hugo Martin")
     expect(page.get_by_role("region", name="SLA")).to_contain_text("Storefront")
     assert visitor.accessibility_violations() == []
