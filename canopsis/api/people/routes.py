@@ -10,13 +10,22 @@ from msgspec import UNSET, structs
 
 from canopsis.api.access.users_routes import USERS
 from canopsis.api.http import slashes
-from canopsis.api.http.body import body_of
+from canopsis.api.http.body import body_of, object_in
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.read_only import changed_fields, without_read_only
 from canopsis.api.http.responses import many, one
 from canopsis.api.people import writing
-from canopsis.api.people.bodies import AddedPerson, Departure, PairDecision, PersonChange, ShownPerson
+from canopsis.api.people.bodies import (
+    AddedPerson,
+    Departure,
+    LoginChange,
+    PairDecision,
+    PersonChange,
+    ShownLogin,
+    ShownPerson,
+)
 from canopsis.api.people.reading import find_person, list_people, read_visible, show_person
 from canopsis.core.parameters import words
 from canopsis.core.people.links import PersonPair
@@ -107,8 +116,20 @@ def _keep_lacking_fields(change: PersonChange, known: PersonRecord) -> PersonCha
 )
 def change_person(call: Call) -> Response:
     record = _find_in_path(call)
-    call.changes["before"] = show_person(call, record)
-    return one(_show_saved(call, writing.save(call, record, call.body)))
+    before = call.changes["before"] = show_person(call, record)
+    sent: dict[str, Any] = object_in(call.content)
+    if "is_person" in sent:
+        sent = _keep_edits(sent, msgspec.to_builtins(before))
+    return one(_show_saved(call, writing.save(call, record, call.read(sent, PersonChange))))
+
+
+def _keep_edits(sent: dict[str, Any], current: dict[str, Any]) -> dict[str, Any]:
+    """Reduce a person who is sent back as GET returned them to the editable fields that differ."""
+    edits = changed_fields(without_read_only(sent, response_type=ShownPerson, body_type=PersonChange), current)
+    if isinstance(login := edits.get("login"), dict):
+        editable = without_read_only(login, response_type=ShownLogin, body_type=LoginChange)
+        edits["login"] = changed_fields(editable, current["login"] or {})
+    return edits
 
 
 @resource.post(
