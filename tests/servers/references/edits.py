@@ -169,7 +169,7 @@ class Editor:
             return None
         path, match = choose(places)
         text = self._respell(edit.action, match[0])
-        if match.string.startswith("team:") and path[0] == "facts":
+        if path[0] == "facts" and " " in text:
             text = f'"{text}"'
         new = match.string[: match.start()] + text + match.string[match.end() :]
         return replace(edit, field=path[0], value=with_value(item.document, path, new)[path[0]])
