@@ -1,6 +1,7 @@
 /** Converts between API values and the drafts that a form edits. */
 import { Problem } from "../base/api.js";
 import { applies, resolved } from "../base/document.js";
+import { targetOf } from "../base/references.js";
 import { t } from "../base/text.js";
 import { localTime } from "../base/zones.js";
 import * as pattern from "./pattern.js";
@@ -19,11 +20,15 @@ const WHOLE = "source";
 /** @type {Record<string, string>} */
 const FORMATS = { "x-duration": "any", "x-rrule": "repeat", "x-days": "days" };
 
+/** Returns whether a field takes one text or a list of them, as a team's rota does. @param {Schema} schema */
+const isOneOrMore = ({ anyOf }) => anyOf?.length === 2 && anyOf[0].type === "string" && anyOf[1].items?.type === "string";
+
 /** @param {Schema} schema */
 function kindOf(schema) {
   if (schema["x-fields"]) return "conditions";
   if (schema.format in FORMATS) return FORMATS[schema.format];
   if (schema.properties) return "part";
+  if (isOneOrMore(schema) && targetOf(schema)) return "lines";
   if (schema.enum) return (schema.enum.length > FEW && !schema["x-all-shown"]) || schema["x-labels"] ? "choice" : "chips";
   if (schema.type === "boolean") return "flag";
   if (schema.type === "integer" || schema.type === "number") return "number";
@@ -78,8 +83,9 @@ function zonedDraft(value, zone) {
   }
 }
 
-/** @param {Schema} schema @param {any} found @returns {Draft} */
-export function draftOf(schema, found) {
+/** @param {Schema} schema @param {any} given @returns {Draft} */
+export function draftOf(schema, given) {
+  const found = isOneOrMore(schema) && Array.isArray(given) && given.length < 2 ? (given[0] ?? "") : given;
   const draft = { kind: kindOf(schema), given: written(schema, found), emptyIsSent: differsFromLeftOut(schema, found) };
   return found === undefined || found === null || isKept(schema, draft, found) ? draft : { kind: WHOLE, given: source.write(found) };
 }
@@ -114,7 +120,7 @@ function written(schema, found) {
   if (kind === "list") return (found ?? (schema["x-item"] && schema.minItems ? [{}] : [])).map((/** @type {any} */ each) => ({ type: each.type, fields: draftsOf(variantOf(schema, each.type), each) }));
   if (kind === "any" && found === null && schema.default === undefined) return "null";
   if (found === undefined || found === null) return "";
-  if (kind === "lines") return found.join("\n");
+  if (kind === "lines") return [found].flat().join("\n");
   if (kind === "moment") return localTime(found);
   if (kind === "any") return found === "" && schema.default === "" ? "" : value.write(found);
   if (kind === WHOLE) return value.same(found, schema.default) ? "" : source.write(found);
@@ -158,7 +164,10 @@ function typedValue(schema, { kind, given }, field) {
     return items.length ? items : undefined;
   }
   if (given === "" || (kind !== "text" && !given.trim())) return undefined;
-  if (kind === "lines") return given.split("\n").filter((/** @type {string} */ each) => each.trim());
+  if (kind === "lines") {
+    const lines = given.split("\n").filter((/** @type {string} */ each) => each.trim());
+    return isOneOrMore(schema) && lines.length === 1 ? lines[0] : lines;
+  }
   if (kind === "moment") return schema["x-zoned"] ? given : new Date(given).toISOString();
   if (kind === "any") return value.read(given);
   if (kind === WHOLE) return source.parse(given, field);
