@@ -22,7 +22,13 @@ def _rota(site):
     yield
     for absence in site.web.get(f"{API}/absences").json["data"]:
         site.web.call("DELETE", f"{API}/absences/{absence['id']}")
-    for path in ("notification-rules/layer-nights", "rotas/layer-ops", *(f"contacts/{key}" for key in PEOPLE)):
+    for path in (
+        "notification-rules/layer-nights",
+        "teams/layer",
+        "rotas/layer-ops",
+        "rotas/layer-late",
+        *(f"contacts/{key}" for key in PEOPLE),
+    ):
         site.web.call("DELETE", f"{API}/{path}")
 
 
@@ -49,7 +55,21 @@ def test_a_member_and_a_layer_in_another_zone_are_added_and_shown_in_the_readers
     expect(layers).to_contain_text("Sun–Thu 21:00–05:00")  # noqa: RUF001
     expect(layers.locator(".result .track")).to_contain_text("Cy")
     admin.take_picture("on-call-layers")
-    assert admin.accessibility_violations() == []
+    assert admin.accessibility_violations(["light"]) == []
+    page.set_viewport_size({"width": 390, "height": 844})
+    layers.scroll_into_view_if_needed()
+    admin.take_picture("on-call-layers-phone")
+
+
+def test_a_team_gets_a_second_rota(admin, site):
+    assert site.web.post(f"{API}/rotas", {"id": "layer-late", "name": "Late"}, "admin").status == 201
+    assert site.web.post(f"{API}/teams", {"id": "layer", "rota": "layer-ops"}, "admin").status == 201
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=teams&item=layer")
+    page.get_by_role("button", name="Edit").click()
+    dialog.get_by_label("Rota", exact=True).select_option(label="Late")
+    dialog.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("row", name="layer")).to_contain_text("Operations, Late")
 
 
 def test_a_shift_is_handed_over_from_my_paging(browser, site):
@@ -88,6 +108,12 @@ def test_the_rule_form_asks_for_a_delay_only_where_it_applies_and_takes_hours(ad
     assert site.web.post(f"{API}/notification-rules", rule | {"after": "10m"}, "admin").status == 201
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=notification-rules&item=layer-nights")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_text("Or send each change at once").click()
+    dialog.get_by_label("Webhook", exact=True).check()
+    expect(dialog.get_by_label("Wait before the first message")).to_have_count(0)
+    dialog.get_by_role("button", name="Cancel").click()
+
     page.get_by_role("button", name="Edit").click()
     expect(dialog.locator(".sentence")).to_contain_text("Operations")
     expect(dialog.locator(".sentence")).not_to_contain_text("after 10 min")

@@ -22,18 +22,19 @@ from canopsis.api.on_call.rotas import (
     change_overrides,
     demand_contact,
     list_people,
+    names_of,
     own_contact_id,
     rota_with_absences,
 )
 from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids, find_team_rota_ids
 from canopsis.api.rules.crud import MAX_RULE_BYTES
 from canopsis.core.notifications import readiness
-from canopsis.core.on_call import overrides
+from canopsis.core.on_call import overrides, shifts
 from canopsis.core.on_call.calendar_import import EventImportResult
 from canopsis.core.on_call.covers import AbsenceCover
-from canopsis.core.on_call.duty import Duty, Person
+from canopsis.core.on_call.duty import LOOKAHEAD, Duty, Person
 from canopsis.core.on_call.inactive import InactiveContact
-from canopsis.core.on_call.rota import OnCallPosition, Override
+from canopsis.core.on_call.rota import OnCallPosition, Override, Rota
 from canopsis.core.parameters import integer, moment, text
 from canopsis.core.references.fields import TEAM, ContactId, refers_to
 from canopsis.core.rules.rule import Time
@@ -81,7 +82,9 @@ class ShownOverride(Override, kw_only=True, frozen=True):
 
     id: str
     absence: Annotated[str, Meta(description="The id of the absence that gave this shift away, if any.")] = ""
-    warnings: Annotated[tuple[str, ...], Meta(description="Set on a new override if its contact is away.")] = ()
+    warnings: Annotated[
+        tuple[str, ...], Meta(description="Set if a new one's contact is away or on call already.")
+    ] = ()
     unavailable: absences.Unavailable = ""
 
 
@@ -216,10 +219,21 @@ def add_override(call: Call) -> Response:
     new.check()
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future", problem="{value} is in the past")
-    warnings = absences.overrule(call, rota_id, new)
-    absences.record_later_override(call, rota_with_absences(call, stored), new)
+    rota = rota_with_absences(call, stored)
+    warnings = absences.overrule(call, rota_id, new) + _check_earlier_place(call, rota, new)
+    absences.record_later_override(call, rota, new)
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
     return one(_show_override(new, warnings=warnings), status=201)
+
+
+def _check_earlier_place(call: Call, rota: Rota, new: Override) -> tuple[str, ...]:
+    """Return a warning if an override does nothing for a time, because it never moves its contact to a later place."""
+    since = max(new.start.timestamp(), call.now)
+    coming = shifts.between(rota, since, min(new.stop.timestamp(), since + LOOKAHEAD)) if new.place > 1 else ()
+    if not any(new.contact in shift.contacts[: new.place - 1] for shift in coming):
+        return ()
+    name = names_of(call, [new.contact]).get(new.contact, new.contact)
+    return (f"{name} is already on call in an earlier place for some of this time. The override changes nothing then.",)
 
 
 @resource.delete(

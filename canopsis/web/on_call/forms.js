@@ -72,7 +72,7 @@ export async function addOverride(rota, span, done) {
 /** @param {{contact: string, warnings?: string[]}} added */
 export function reportOverride({ contact, warnings }) {
   const name = { contact: contactName(contact) };
-  say(warnings ? { text: t("{contact} is away, but is on call during this override", name), details: warnings, bad: true } : { text: t("{contact} stands in", name) });
+  say(warnings ? { text: t("The override for {contact} is saved, with a warning", name), details: warnings, bad: true } : { text: t("{contact} stands in", name) });
 }
 
 /** @param {string} rota @param {string} id @param {() => void} done */

@@ -2,8 +2,10 @@
 
 import pytest
 
-from canopsis.store import fallback
+from canopsis.core.notifications.recipients.directory import KINDS, Directory
+from canopsis.runtime.context import StoreContext
 from canopsis.store.access import users
+from canopsis.store.live_rules import LiveDeclared
 from tests.support.clocked import Clocked, at
 
 NOW = at("2038-03-24T12:00:00Z")
@@ -59,7 +61,7 @@ def test_a_team_names_a_day_and_a_night_rota(site):
     day = OPS | {"id": "day", "members": ["a"], "hours": ["08:00-20:00"]}
     night = OPS | {"id": "night", "members": ["b"], "hours": ["20:00-08:00"]}
     apply(site, day, night, {"kind": "team", "id": "net", "members": list("abcd"), "rota": ["day", "night"]})
-    directory = fallback.read_directory(site.db)
+    directory = Directory.of(LiveDeclared(KINDS).current(StoreContext(site.db, NOW)))
     paged = [directory.audience(["alarm:team"], ["team:net"], moment).people for moment in (NOW, NOW + 12 * 3600)]
     assert paged == [["A"], ["B"]]
     assert [duty["rota"] for duty in site.data("GET", "/on-call?team=net")] == ["day", "night"]
@@ -76,6 +78,11 @@ def test_the_layers_show_their_own_turns_whatever_wins(site):
     assert [turn["name"] for turn in lowest["turns"]] == ["A", "B"]
     saturday = {"start": at("2038-03-26T15:00Z"), "stop": at("2038-03-28T15:00Z"), "contact": "d", "name": "D"}
     assert (highest["name"], highest["turns"]) == ("Weekend", [saturday])
+
+
+def test_handing_the_second_place_to_the_first_on_call_warns_that_it_changes_nothing(site):
+    added = [site.data("POST", "/rotas/ops/overrides", {"contact": name, "place": 2} | TONIGHT)[0] for name in "ac"]
+    assert [len(override.get("warnings", ())) for override in added] == [1, 0]
 
 
 @pytest.mark.parametrize("state", ["away", "inactive"])

@@ -30,9 +30,12 @@ FILL_AND_LIST_PAGED = """
 import json, sys
 import msgspec
 from canopsis.api.backend.database import MongoDatabase
+from canopsis.core.notifications.recipients.directory import KINDS, Directory
 from canopsis.core.on_call.shifts import on_call
-from canopsis.store import fallback, migrations, rules
+from canopsis.runtime.context import StoreContext
+from canopsis.store import inactive_contacts, migrations, rules
 from canopsis.store.access import users
+from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo import client
 from canopsis.store.mongo.settings import StoreSettings
 from tests.support.clocked import Clocked
@@ -56,7 +59,8 @@ with client.opened(settings) as db:
         disabled += case.disabled
     for name in disabled:
         users.save(db, users.User(name=name, enabled=False))
-    directory = fallback.read_directory(db)
+    declared = LiveDeclared(KINDS).current(StoreContext(db, now))
+    directory = Directory.of(declared, inactive=inactive_contacts.find_ids(db))
     schedule = {
         rota_id: [
             [on_call(rota, moment), *(directory.audience([f"rota:{rota_id}/{n}"], (), moment).people for n in (1, 2))]
