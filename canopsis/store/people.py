@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 from msgspec import structs
 
+from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call import absences, rota, team
 from canopsis.core.on_call.contact import KIND, Contact
 from canopsis.core.people import duties, links
@@ -32,12 +34,14 @@ class PersonRecord:
 
     Attributes:
         main: For a further contact of a login, the login's main contact.
+        is_person: False for a further contact, and for one that only forwards.
     """
 
     id: str
     contact: Contact | None = None
     user: User | None = None
     main: Contact | None = None
+    is_person: bool = True
 
     @property
     def profile(self) -> Profile:
@@ -49,12 +53,6 @@ class PersonRecord:
     @property
     def label(self) -> str:
         return self.profile.name or self.id.removeprefix(LOGIN_PREFIX)
-
-    @property
-    def is_person(self) -> bool:
-        if self.user is not None:
-            return True
-        return self.main is None and self.contact is not None and links.is_person(self.contact)
 
 
 def read_all(db: Store) -> list[PersonRecord]:
@@ -69,11 +67,20 @@ def read_all(db: Store) -> list[PersonRecord]:
         own = links.find_contacts_of(user.name, by_login.pop(user.name, ()))
         if own:
             records.append(PersonRecord(own[0].id, own[0], user))
-            records += [PersonRecord(further.id, further, main=own[0]) for further in own[1:]]
+            records += [PersonRecord(further.id, further, main=own[0], is_person=False) for further in own[1:]]
         else:
             records.append(PersonRecord(LOGIN_PREFIX + user.name if user.name in contact_ids else user.name, user=user))
-    records += [PersonRecord(contact.id, contact) for others in by_login.values() for contact in others]
+
+    pagers = _read_pagers(db)
+    for contact in chain.from_iterable(by_login.values()):
+        records.append(PersonRecord(contact.id, contact, is_person=links.is_person(contact, pagers)))
     return sorted(records, key=lambda record: (record.label.casefold(), record.id))
+
+
+def _read_pagers(db: Store) -> set[str]:
+    stored = rules.read_if_changed(db, [receiver.KIND.name], {})
+    receivers = parse_usable(receiver.KIND, stored.of_kind[receiver.KIND.name] if stored else ())
+    return {name for name, target in receivers if target.is_pager or target.is_of_unknown_kind}
 
 
 def list_taken_ids(db: Store, own_login: str = "") -> set[str]:

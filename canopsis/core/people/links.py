@@ -71,9 +71,13 @@ def find_contacts_of(login: str, contacts: Iterable[Contact]) -> list[Contact]:
     return sorted(own, key=lambda contact: (not contact.user, contact.id != login, not contact.own_fields, contact.id))
 
 
-def is_person(contact: Contact) -> bool:
-    """Whether a contact stands for a person, as far as it shows without a login. Others only forward their pages."""
-    has_own_address = bool(list_mails(contact) or contact.phone or contact.channels)
+def is_person(contact: Contact, pagers: Collection[str] = ()) -> bool:
+    """Whether a contact stands for a person, as far as it shows without a login. Others only forward their pages.
+
+    ``pagers`` has the receivers that may reach one person, unlike a chat room.
+    """
+    has_pager = any(address in pagers for address in contact.to)
+    has_own_address = has_pager or bool(list_mails(contact) or contact.phone or contact.channels)
     return has_own_address and not any(":" in address for address in contact.to)
 
 

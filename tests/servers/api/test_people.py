@@ -139,6 +139,15 @@ def test_a_reader_sees_the_contacts_but_no_logins_and_nobody_sees_tools(site):
     assert site.call("PATCH", "/contacts/bob", {"user": "nagios"}, "admin").json["field"] == "user"
 
 
+def test_a_contact_with_a_pager_is_a_person_and_one_with_a_chat_room_is_not(site):
+    url = {"url": "http://127.0.0.1:9/"}
+    pager = {"kind": "receiver", "id": "pager", "notifier": "webhook", "settings": url}
+    apply(
+        site, pager, pager | {"id": "room", "notifier": "mattermost"}, ANN | {"to": ["pager"]}, BOB | {"to": ["room"]}
+    )
+    assert [person["is_person"] for person in site.data("GET", "/people", role="reader")] == [True, False]
+
+
 def test_adding_somebody_twice_or_somebody_with_a_login_makes_one_person(site):
     admin(site, "PATCH", "/users/some-operator", PROFILE)
     for name, mail in [("Ann Lee", "ANN@example.org"), ("王伟", "wei@example.org")] * 2:
