@@ -53,7 +53,7 @@ def of_contact(contact: str, records: Sequence[RotaRecord], now: float) -> str:
 
 def _contact_events(contact: str, record: RotaRecord, now: float) -> Iterator[_Event]:
     def title_in(shift: Shift) -> str:
-        titles = dict(zip(shift.contacts, _TITLES, strict=False)) | dict.fromkeys(shift.shadows, "Shadow")
+        titles = dict.fromkeys(shift.shadows, "Shadow") | dict(zip(shift.contacts, _TITLES, strict=False))
         return titles.get(contact, "")
 
     return (_event(record, shifts, title) for title, shifts in _group_shifts(record, now, title_in) if title)
