@@ -79,9 +79,16 @@ def build_items():
                 "id": "by-team",
                 "pattern": {"state": 2, "team": {"$ne": "t-net"}},
                 "to": ["alarm:team", "c-room"],
+                "after": "5s",
                 "escalate": escalation,
             },
-            {"id": "switches", "pattern": {"team": "t-net"}, "to": ["rota:o-net"], "escalate": of_network},
+            {
+                "id": "switches",
+                "pattern": {"team": "t-net"},
+                "to": ["rota:o-net"],
+                "after": "5s",
+                "escalate": of_network,
+            },
         ],
         "role": [
             {"id": "r-data", "rights": rights, "facts": ["team:t-db"], "perimeter": [f"{CLUSTER}/t-db*"]},

@@ -12,6 +12,7 @@ OVERRIDE = {"stop": "2037-11-01T00:00:00Z"}
 
 def test_labels_find_their_team_by_its_name_in_any_case_and_after_a_renaming(company):
     expected = company.raise_alerts()
+    assert expected[f"{CLUSTER}/t-db"] == ["p-gus"]
     company.labels = {"t-db": "DATABASES", "t-net": "Network Ops", "t-web": "T-WEB"}
     assert company.raise_alerts() == expected
 
