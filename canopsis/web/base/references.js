@@ -5,6 +5,9 @@ import { resolved } from "./document.js";
 /** @typedef {import("./document.js").Schema} Schema */
 /** @typedef {{value: string, label: string}} Choice */
 
+/** A list of the API has at most this many items, so a longer one cannot offer all of them. */
+const MAX_CHOICES = 1000;
+
 const BUILT_IN_ROLES = ["reader", "operator", "admin", "send-only"];
 
 /** @type {Record<string, string>} the list of the API that has each kind of target */
@@ -19,6 +22,7 @@ const LISTS = {
   "mail-server": "mail-servers",
   job: "jobs",
   table: "tables",
+  login: "users",
 };
 
 /** @type {Record<string, string>} what the fields of an alarm refer to, for the conditions of rules */
@@ -32,16 +36,17 @@ export function targetOf(field) {
   if (!field) return "";
   const schema = resolved(field);
   const target = schema["x-ref"] ?? (targetOf(schema.items) || (schema.anyOf ?? []).map(targetOf).find(Boolean));
-  return target in LISTS || target === "person" || target === "recipient" ? target : "";
+  return target in LISTS || ["person", "recipient", "search"].includes(target) ? target : "";
 }
 
 /** @param {string} target @returns {Choice[]} */
 export function choicesOf(target) {
   if (target === "person") return [...choicesOf("contact"), ...choicesOf("team")];
+  if (target === "search") return choicesOf("team").map(({ value }) => ({ value: `team:${value}`, label: labelOf(target, `team:${value}`) }));
   const items = itemsOf(LISTS[target] ?? "");
   if (target === "right") return withWildcards(items.map(({ right }) => right)).map((right) => ({ value: right, label: right }));
   const builtIn = target === "role" ? BUILT_IN_ROLES.map((id) => ({ value: id, label: id })) : [];
-  const stored = items.map(({ id, name }) => ({ value: id, label: name || id }));
+  const stored = items.map(({ id, name, full_name: fullName }) => ({ value: id, label: name || fullName || id }));
   const isShared = (/** @type {Choice} */ { value, label }) => stored.some((other) => other.label === label && other.value !== value);
   const distinct = stored.map((choice) => (isShared(choice) ? { ...choice, label: `${choice.label} (${choice.value})` } : choice));
   return [...builtIn, ...distinct.sort((one, other) => one.label.localeCompare(other.label))];
@@ -52,9 +57,22 @@ const withWildcards = (rights) => [
   ...new Set(["*:*", ...rights.flatMap((right) => [right, right.replace(/:.*/, ":*"), right.replace(/.*:/, "*:")])].sort()),
 ];
 
+const quoted = (/** @type {string} */ name) => (/[\s,]/.test(name) ? `"${name}"` : name);
+
+/**
+ * Returns whether a field also takes a name that its list does not have.
+ * @param {string} target
+ */
+export function acceptsOtherNames(target) {
+  const count = choicesOf(target).length;
+  // An owner need not be known here, nor a login that is yet to be used. Until a site declares a team, a team is any label.
+  return ["person", "login", "search"].includes(target) || (target === "team" && !count) || count >= MAX_CHOICES;
+}
+
 /** @param {string} target @param {string} id @returns {string} */
 export function labelOf(target, id) {
   if (target === "recipient") return addressInWords(id);
+  if (target === "search") return id.replace(/\b(team|owner):([\w.-]+)(?![^\s,])/g, (_, fact, name) => `${fact}:${quoted(labelOf(CONDITION_TARGETS[fact], name))}`);
   if (target === "person" && personName(id) !== id) return personName(id);
   return itemsOf(LISTS[target === "person" ? "team" : target] ?? "").find((item) => item.id === id)?.name || id;
 }

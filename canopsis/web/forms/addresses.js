@@ -4,7 +4,7 @@ import { addressInWords, loadDirectory, useDirectory } from "../base/directory.j
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { may } from "../base/me.js";
-import { choicesOf, labelOf as nameOf } from "../base/references.js";
+import { acceptsOtherNames, choicesOf, labelOf as nameOf } from "../base/references.js";
 import { t } from "../base/text.js";
 import { capitalised } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
@@ -94,8 +94,8 @@ export function Addresses({ input, change, target, mode }) {
     return group.title && offered.length > 0 ? html`<optgroup label=${t(group.title)}>${options}</optgroup>` : options;
   };
   // Names are typed only if the list cannot offer all that the field accepts.
-  const acceptsOtherNames = target === "person" || (target === "team" && !choices.length);
-  const isListComplete = (onlyContacts || isOfOtherItems) && choices.length < 1000 && !acceptsOtherNames;
+  const isListComplete = (onlyContacts || isOfOtherItems) && !acceptsOtherNames(onlyContacts ? "contact" : target);
+  const placeholder = onlyContacts || isOfOtherItems ? t("or type a name") : t("or type a mail address");
   const { value: _, onInput: __, ...labelled } = input;
   return html`${chosen.length > 0 && html`<ol class="recipients">${chosen.map(chip)}</ol>`}
     <div class="chooser">
@@ -103,7 +103,7 @@ export function Addresses({ input, change, target, mode }) {
         <option value="">${t("Choose…")}</option>${groups.map(optionGroup)}</select>
       ${
         !isListComplete &&
-        html`<input ...${labelled} value=${typed} placeholder=${onlyContacts || isOfOtherItems ? t("or type a name") : t("or type a mail address")}
+        html`<input ...${labelled} value=${typed} placeholder=${target === "search" ? t("or type a search") : placeholder}
         autocomplete="off" spellcheck=${false} onKeyDown=${commitOnEnter} onInput=${(/** @type {any} */ event) => set(chosen, event.currentTarget.value)} />`
       }
     </div>`;

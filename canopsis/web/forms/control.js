@@ -91,7 +91,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
   }
   const target = targetOf(schema);
   if (kind === "lines" && (target || schema["x-addresses"])) return html`<${Addresses} input=${props} change=${change} target=${target} mode=${schema["x-addresses"]} />`;
-  if (kind === "text" && target && target !== "recipient") return html`<${Picker} input=${props} change=${change} target=${target} except=${schema["x-except"]} />`;
+  if (kind === "text" && target && !["recipient", "search"].includes(target)) return html`<${Picker} input=${props} change=${change} target=${target} except=${schema["x-except"]} />`;
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
     const rows = Math.min(MOST_ROWS, Math.max(LONG.includes(name) ? 6 : 3, given.split("\n").length));
     return html`<textarea ...${props} rows=${rows} class=${kind === "lines" ? kind : "source"} spellcheck="false" onFocus=${kind === "source" ? expectYaml : undefined}></textarea>`;

@@ -1,11 +1,8 @@
 /** Chooses one item by its name, for a field that refers to it. */
 import { useDirectory } from "../base/directory.js";
 import { html, useState } from "../base/html.js";
-import { choicesOf, labelOf } from "../base/references.js";
+import { acceptsOtherNames, choicesOf, labelOf } from "../base/references.js";
 import { t } from "../base/text.js";
-
-/** A list of the API has at most this many items, so a longer one cannot offer all of them. */
-const MAX_CHOICES = 1000;
 
 /**
  * @param {{input: Record<string, any>, target: string, change: (given: string) => void, others?: string[], except?: string[]}} props
@@ -17,9 +14,7 @@ export function Picker({ input, target, change, others = [], except = [] }) {
   const isDeclared = (/** @type {string} */ id) => declared.some((choice) => choice.value === id);
   const undeclared = [...new Set([...others, input.value])].filter((id) => id && !isDeclared(id));
   const choices = [...declared, ...undeclared.map((id) => ({ value: id, label: labelOf(target, id) }))];
-  // An owner need not be known here, and until a site declares a team, a team is any label.
-  const acceptsOtherNames = target === "person" || (target === "team" && !declared.length) || declared.length >= MAX_CHOICES;
-  if (acceptsOtherNames) return html`<${NameInput} input=${input} choices=${choices} change=${change} />`;
+  if (acceptsOtherNames(target)) return html`<${NameInput} input=${input} choices=${choices} change=${change} />`;
   return html`<select ...${input}><option value="">${t("(none)")}</option>
     ${choices.map(({ value, label }) => html`<option key=${value} value=${value}>${label}</option>`)}</select>`;
 }
