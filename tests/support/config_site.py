@@ -130,7 +130,13 @@ EVERY_KIND: list[dict[str, Any]] = [
         "ca_file": "/missing.pem",  # Without it, the web server would try to connect.
     },
     {"kind": "report-settings", "id": "default", "timezone": "Europe/Paris", "site_info": "location"},
-    {"kind": "report-schedule", "id": "monday", "to": ["lead@example.org"], "team": "web", "formats": ["pdf", "csv"]},
+    {
+        "kind": "report-schedule",
+        "id": "monday",
+        "to": ["lead@example.org"],
+        "team": "network",
+        "formats": ["pdf", "csv"],
+    },
     {"kind": "role", "id": "web-team", "rights": ["*:read", "alarms:act"], "perimeter": ["web*"]},
     {"kind": "view", "id": "critical", "title": "Critical", "screen": "alarms", "query": {"q": "state:critical"}},
 ]

@@ -50,7 +50,7 @@ def test_a_recipient_cannot_be_deleted_while_it_is_the_fallback(web):
     receiver = "/api/v1/receivers/chat"
     assert web.call("PUT", receiver, "admin", CHAT).status == 201
     assert web.call("PUT", SETTINGS, "admin", {"fallback": ["chat"]}).status == 201
-    assert web.call("DELETE", receiver).json["detail"].endswith("First remove it from notification settings default.")
+    assert "in use by notification settings default." in web.call("DELETE", receiver).json["detail"]
     assert [web.call("DELETE", path).status for path in (SETTINGS, receiver)] == [200, 200]
 
 

@@ -74,5 +74,5 @@ def test_the_mail_server_is_set_once_for_the_site(web, site_db):
     assert "S3CRET" not in str([answer.json for answer in answers])
     assert rules.get(site_db, "mail-server", "default").items() >= {"password": "S3CRET", "port": 587}.items()
     assert web.call("POST", PATH, "admin", rule).status == 201
-    assert web.call("DELETE", place, "admin").json["detail"].endswith("First remove it from notification rule m.")
+    assert "in use by notification rule m." in web.call("DELETE", place, "admin").json["detail"]
     assert [web.call("DELETE", path, "admin").status for path in (f"{PATH}/m", place)] == [200, 200]

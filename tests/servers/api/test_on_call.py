@@ -90,7 +90,7 @@ def test_an_override_without_a_contact_goes_to_the_contact_of_the_caller(site):
 def test_pruning_cannot_delete_a_contact_used_by_an_override(site):
     site.data("POST", OVERRIDES, TONIGHT)
     items = [*PEOPLE[:2], SITE[-1] | {"every": "2w"}]
-    assert "First remove it from rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
+    assert "in use by rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
 
 
 def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
@@ -116,14 +116,14 @@ def test_changing_on_call_data_requires_the_right_and_an_unscoped_role(site, met
 
 
 def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
-    assert "members[1]: there is no contact bbo" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
-    assert "there is no rota nights. Create it first" in refusal(
-        site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]}
+    assert "members[1]: there is no person bbo. Did you mean Bob?" in refusal(
+        site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]}
     )
-    assert "there is no contact some-admin. Create it first" in refusal(site, "POST", OVERRIDES, TONIGHT)
+    assert "there is no rota nights" in refusal(site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]})
+    assert "there is no person some-admin" in refusal(site, "POST", OVERRIDES, TONIGHT)
     site.data("POST", OVERRIDES, TONIGHT)
     for name in ("bob", "some-operator"):
-        assert "First remove it from rota ops" in refusal(site, "DELETE", f"/contacts/{name}")
+        assert "in use by rota ops" in refusal(site, "DELETE", f"/contacts/{name}")
     site.now += DAY
     assert "in the future" in refusal(site, "POST", OVERRIDES, TONIGHT, "operator")
     site.data("DELETE", "/contacts/some-operator", role="admin")
@@ -138,7 +138,7 @@ def test_a_cycle_between_contacts_and_rotas_is_rejected(site):
     said = refusal(site, "PATCH", "/contacts/bob", {"to": ["contact:team"]})
     assert "the cycle contact:bob > contact:team > rota:ops > contact:bob." in said
     assert "would create the cycle" in refusal(site, "POST", OVERRIDES, TONIGHT | {"contact": "team"})
-    assert "First remove it from contact team" in refusal(site, "DELETE", "/rotas/ops")
+    assert "in use by contact team" in refusal(site, "DELETE", "/rotas/ops")
 
 
 def test_apply_creates_and_prunes_contacts_and_rotas_in_dependency_order(site):
@@ -281,7 +281,7 @@ def test_an_absence_that_nobody_can_cover_changes_no_rota(site):
     apply(site, [PEOPLE[0] | {"id": "gone"}, SITE[-1] | {"id": "web", "members": ["alice", "gone"]}])
     absence = {"contact": "alice"} | TONIGHT
     assert "the rota web has nobody else" in refusal(site, "POST", "/absences", absence)
-    assert "whose user is enabled" in refusal(site, "POST", "/absences", absence | {"replacement": "gone"})
+    assert "cannot be paged" in refusal(site, "POST", "/absences", absence | {"replacement": "gone"})
     assert site.data("GET", "/absences") == []
 
 
@@ -362,8 +362,9 @@ def test_a_new_member_who_is_away_is_paged_only_after_coming_back(run, site):
 def test_a_stand_in_sees_the_shift_and_passes_it_to_their_successor(site):
     site.data("POST", "/absences", {"contact": "alice", "replacement": "some-operator"} | TONIGHT)
     assert [shift["start"] for shift in site.data("GET", "/me/shifts")] == [at(TONIGHT["start"])]
-    assert "stands in for alice" in refusal(site, "DELETE", "/contacts/some-operator")
-    assert site.data("GET", "/contacts/some-operator/references", role="admin") == [{"kind": "rota", "id": "ops"}]
+    assert "the absence of Alice" in refusal(site, "DELETE", "/contacts/some-operator")
+    [use] = site.data("GET", "/contacts/some-operator/references", role="admin")
+    assert (use["kind"], use["name"]) == ("absence", "Alice")
     site.data("PUT", "/contacts/some-operator/references", {"replacement": "bob"}, "admin")
     assert first(site) == site.data("GET", OVERRIDES)[0]["contact"] == "bob"
 

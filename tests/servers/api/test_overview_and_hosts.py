@@ -137,5 +137,5 @@ def test_a_team_needs_its_contacts_and_keeps_them_from_being_deleted_or_forming_
     assert web.post(f"{API}/teams", team, "admin").json["field"] == "members[0]"
     web.call("PUT", eve, body={"to": ["alarm:owner"]})
     assert web.post(f"{API}/teams", team, "admin").status == 201
-    assert "First remove it from team net" in web.call("DELETE", eve).json["detail"]
+    assert "in use by team net" in web.call("DELETE", eve).json["detail"]
     assert "would create the cycle" in web.call("PUT", eve, body={"to": ["team:net"]}).json["detail"]

@@ -61,12 +61,8 @@ def test_a_recipient_referenced_by_a_rule_must_exist_and_cannot_be_deleted(web):
         web.call("PUT", f"{PATH}/list", "admin", {"notifier": "mail", "settings": {"to": ["b@example.org"]}}).status
         == 201
     )
-    assert (
-        web.call("DELETE", f"{PATH}/bot", "admin")
-        .json["detail"]
-        .endswith("First remove it from notification rule night.")
-    )
-    assert web.call("DELETE", server, "admin").json["detail"].endswith("notification rule night, receiver list.")
+    assert "in use by notification rule night." in web.call("DELETE", f"{PATH}/bot", "admin").json["detail"]
+    assert "notification rule night, receiver list." in web.call("DELETE", server, "admin").json["detail"]
     places = (f"{RULES}/night", f"{PATH}/bot", f"{PATH}/list", server)
     assert [web.call("DELETE", path, "admin").status for path in places] == [200] * 4
 

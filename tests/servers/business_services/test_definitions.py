@@ -3,7 +3,6 @@
 import json
 from itertools import pairwise
 
-from canopsis.api.business_services import definitions
 from canopsis.store import rules
 from tests.servers.business_services.shop import SHOP, WEB, Shop, iso
 
@@ -54,7 +53,7 @@ def test_a_reference_must_exist_and_keeps_its_target_from_being_deleted(shop):
     assert shop.call("PUT", "/business-services/a", contains("wbe")).json["field"] == "members[0].business_service"
     window = {"business_services": ["wbe"], "stop": iso(shop.now + 60)}
     assert shop.call("POST", "/maintenance-windows", window).json["field"] == "business_services[0]"
-    assert "First remove it from business service shop" in shop.call("DELETE", "/business-services/web").json["detail"]
+    assert "in use by business service Shop" in shop.call("DELETE", "/business-services/web").json["detail"]
 
 
 def test_a_scoped_user_has_read_only_access_to_the_business_services_in_their_scope(web):
@@ -101,15 +100,13 @@ def test_more_than_50_levels_are_rejected_at_the_top_and_at_the_bottom(web):
         assert (response.status, "nested more than 50 levels" in response.json["detail"]) == (400, True)
 
 
-def test_existing_business_services_beyond_the_nesting_limit_can_be_edited_and_pruned(web, monkeypatch):
+def test_existing_business_services_beyond_the_nesting_limit_can_be_edited_and_pruned(web):
     for name, fields in chain(80).items():
         rules.put(web.db, rules.RuleUpdate("business-service", {"id": name} | fields))
     assert web.call("PATCH", "/business-services/level070", {"name": "Deep"}, "admin").status == 200
 
-    checked, check = [], definitions._require_unused
-    monkeypatch.setattr(definitions, "_require_unused", lambda call, name: checked.append(name) or check(call, name))
     web.data("POST", "/config/apply", {"items": [], "kinds": ["business-service"], "prune": True}, "admin")
-    assert (web.data("GET", "/business-services"), len(checked)) == ([], 80)
+    assert web.data("GET", "/business-services") == []
 
 
 def test_config_apply_accepts_business_services_nested_1200_levels_deep(web):

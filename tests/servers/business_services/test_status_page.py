@@ -140,7 +140,7 @@ def test_repeated_reads_are_served_from_cache_without_a_query_or_request_slot(sh
 
 def test_a_business_service_on_a_page_cannot_be_deleted(shop):
     publish(shop)
-    assert "First remove it from status page acme" in shop.call("DELETE", "/business-services/shop").json["detail"]
+    assert "in use by status page Acme" in shop.call("DELETE", "/business-services/shop").json["detail"]
 
 
 GREEN = "All services are operational."

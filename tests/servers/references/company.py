@@ -22,7 +22,7 @@ from tests.support.outbox import mark_sent
 from tests.support.web import key_of
 
 MINUTE, DAY = 60, 86_400
-AT_ONCE, IN_A_MINUTE, IN_TWENTY_MINUTES = (10,), (10, MINUTE), (10, MINUTE, *[5 * MINUTE] * 3, 4 * MINUTE)
+IN_A_MINUTE, IN_TWENTY_MINUTES = (10, MINUTE), (10, MINUTE, *[5 * MINUTE] * 3, 4 * MINUTE)
 
 PEOPLE = {
     "p-ann": "Ann Lee",
@@ -231,7 +231,7 @@ class Company:
         items = [{name: value for name, value in item.items() if name != "_id"} for item in rules]
         return json.dumps([items, [*logins], [*hosts], self.labels], sort_keys=True, default=str)
 
-    def raise_alerts(self, waits=AT_ONCE, rights=None):
+    def raise_alerts(self, waits=IN_A_MINUTE, rights=None):
         """Raise all alerts, and return who is paged first for each among those who can act on it.
 
         ``waits`` are the seconds between two looks, for the steps of the escalation and for the fallback.

@@ -17,7 +17,6 @@ import msgspec
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS
 from tests.servers.references.company import (
-    AT_ONCE,
     HOSTS,
     IN_A_MINUTE,
     IN_TWENTY_MINUTES,
@@ -224,7 +223,7 @@ class Editor:
         if gained := rights - self.rights:
             return f"grants more: {min(gained)}"
         if edit.action in HARMLESS:
-            return self._compare(edit, rights, raise_alerts(AT_ONCE))
+            return self._compare(edit, rights, raise_alerts(IN_A_MINUTE))
         if edit.action == "typo" and edit.way not in ("alert", "import"):
             return "saved a reference to nothing"
         if edit.action == "delete" and edit.item.kind != "user" and (user := self._find_user(edit.item)):
