@@ -20,8 +20,8 @@ const WHOLE = "source";
 /** @type {Record<string, string>} */
 const FORMATS = { "x-duration": "any", "x-rrule": "repeat", "x-days": "days" };
 
-/** Returns whether a field takes one text or a list of them, as a team's rota does. @param {Schema} schema */
-const isOneOrMore = ({ anyOf }) => anyOf?.length === 2 && anyOf[0].type === "string" && anyOf[1].items?.type === "string";
+/** Returns whether a field takes one text or a list of them, as a team's rota does. */
+const isOneOrMore = (/** @type {Schema} */ { anyOf }) => anyOf?.length === 2 && anyOf[0].type === "string" && anyOf[1].items?.type === "string";
 
 /** @param {Schema} schema */
 function kindOf(schema) {

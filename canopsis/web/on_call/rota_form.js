@@ -86,7 +86,8 @@ export async function saveRota({ layers = [], ...rota }, storedZone, send) {
   try {
     return await send({ ...rota, ...pickOwnFields(first), timezone: first.timezone });
   } catch (error) {
-    const isOfLayer = error instanceof Problem && OWN_FIELDS.some((name) => error.field.startsWith(name));
-    throw isOfLayer ? new Problem(error.status, { ...error.facts, field: `layers[0].${error.field}` }) : error;
+    if (!(error instanceof Problem)) throw error;
+    const { status, facts, field } = error;
+    throw OWN_FIELDS.some((name) => field.startsWith(name)) ? new Problem(status, { ...facts, field: `layers[0].${field}` }) : error;
   }
 }
