@@ -42,7 +42,8 @@ export function targetOf(field) {
 /** @param {string} target @returns {Choice[]} */
 export function choicesOf(target) {
   if (target === "person") return [...choicesOf("contact"), ...choicesOf("team")];
-  if (target === "search") return choicesOf("team").map(({ value }) => ({ value: `team:${value}`, label: labelOf(target, `team:${value}`) }));
+  if (target === "search")
+    return choicesOf("team").map(({ value }) => ({ value: `team:${value}`, label: labelOf(target, `team:${value}`) }));
   const items = itemsOf(LISTS[target] ?? "");
   if (target === "right") return withWildcards(items.map(({ right }) => right)).map((right) => ({ value: right, label: right }));
   const builtIn = target === "role" ? BUILT_IN_ROLES.map((id) => ({ value: id, label: id })) : [];
@@ -72,7 +73,11 @@ export function acceptsOtherNames(target) {
 /** @param {string} target @param {string} id @returns {string} */
 export function labelOf(target, id) {
   if (target === "recipient") return addressInWords(id);
-  if (target === "search") return id.replace(/\b(team|owner):([\w.-]+)(?![^\s,])/g, (_, fact, name) => `${fact}:${quoted(labelOf(CONDITION_TARGETS[fact], name))}`);
+  if (target === "search")
+    return id.replace(
+      /\b(team|owner):([\w.-]+)(?![^\s,])/g,
+      (_, fact, name) => `${fact}:${quoted(labelOf(CONDITION_TARGETS[fact], name))}`,
+    );
   if (target === "person" && personName(id) !== id) return personName(id);
   return itemsOf(LISTS[target === "person" ? "team" : target] ?? "").find((item) => item.id === id)?.name || id;
 }

@@ -24,7 +24,10 @@ export function withUsualFirst(schema, usual) {
 }
 
 /** @param {Schema} schema */
-const withLoginPicker = (schema) => ({ ...schema, properties: { ...schema.properties, user: { ...schema.properties.user, "x-ref": "login" } } });
+const withLoginPicker = (schema) => ({
+  ...schema,
+  properties: { ...schema.properties, user: { ...schema.properties.user, "x-ref": "login" } },
+});
 
 /** @type {Record<string, (schema: Schema) => Promise<Schema>>} by the path of their list */
 export const SCHEMAS = {

@@ -89,7 +89,7 @@ async function testChannel(to) {
     await new Promise((resolve) => setTimeout(resolve, TEST_POLL_MS));
     const { state, reason } = await getOne(`${OWN_CONTACT}/tests/${data[0].notification_id}`);
     if (state === "sent") return;
-    if (reason) throw new Error(reason);
+    if (reason) throw new Error(t("The test was not delivered. Check the address, or show this to an admin: {reason}", { reason }));
   }
   throw new Error(t("The test is still queued. Ask an admin to check the status of Canopsis."));
 }
