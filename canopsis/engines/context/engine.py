@@ -69,7 +69,8 @@ class ContextEngine(Engine):
         if max(len(self._seen), len(self._entities.facts)) >= MAX_CACHED_ENTITIES:
             self.forget(None)
         events, now, names = batch.events, ctx.now, self._names.current(ctx)
-        self._entities.use_names(names)
+        if self._entities.use_names(names):
+            self._seen.clear()
         resolve_names(events, names)
         effects, writes = Effects(), EntityWrites(now)
         from_sources = [

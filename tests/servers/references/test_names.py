@@ -92,3 +92,12 @@ def test_an_undeclared_team_is_listed_and_passes_its_pages_on_until_it_is_declar
 
     company.require("POST", "/teams", {"id": "disks", "name": "storage", "members": ["p-max"]})
     assert company.get(path_of_host("db1"))["team"] == "disks"
+
+
+def test_running_engines_follow_a_change_of_names(company):
+    company.engines.check(0, "db1/disk")
+    company.require("PATCH", "/teams/t-web", {"name": "Portal"})
+    company.engines.wait(10)
+    company.engines.check(2, "db1/disk", alert_fingerprint="full", alert_team="portal")
+    alarm = company.engines.alarm("db1/disk")
+    assert (alarm["team"], alarm["alerts"][0]["team"]) == ("t-db", "t-web")
