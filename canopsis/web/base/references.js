@@ -1,6 +1,7 @@
 /** The names and the choices for a field whose schema says what it refers to, in `x-ref`. */
 import { addressInWords, itemsOf, personName } from "./directory.js";
 import { resolved } from "./document.js";
+import { me } from "./me.js";
 
 /** @typedef {import("./document.js").Schema} Schema */
 /** @typedef {{value: string, label: string}} Choice */
@@ -41,7 +42,7 @@ export function targetOf(field) {
 
 /** @param {string} target @returns {Choice[]} */
 export function choicesOf(target) {
-  if (target === "person") return [...choicesOf("contact"), ...choicesOf("team")];
+  if (target === "person") return [...readerWithoutContact(), ...choicesOf("contact"), ...choicesOf("team")];
   if (target === "search")
     return choicesOf("team").map(({ value }) => ({ value: `team:${value}`, label: labelOf(target, `team:${value}`) }));
   const items = itemsOf(LISTS[target] ?? "");
@@ -51,6 +52,13 @@ export function choicesOf(target) {
   const isShared = (/** @type {Choice} */ { value, label }) => stored.some((other) => other.label === label && other.value !== value);
   const distinct = stored.map((choice) => (isShared(choice) ? { ...choice, label: `${choice.label} (${choice.value})` } : choice));
   return [...builtIn, ...distinct.sort((one, other) => one.label.localeCompare(other.label))];
+}
+
+/** Somebody who is never paged can still take an alarm. */
+function readerWithoutContact() {
+  const login = me.value?.name;
+  const hasContact = itemsOf("contacts").some(({ id, user }) => (user || id) === login);
+  return login && !hasContact ? [{ value: login, label: personName(login) }] : [];
 }
 
 /** @param {string[]} rights */
