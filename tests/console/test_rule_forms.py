@@ -69,6 +69,7 @@ UNTOUCHED = """async ([path, id]) => {
 def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):
     admin.open("screen=event-filters")
     expect(admin.page.get_by_role("button", name="New")).to_be_visible()
+    assert site.web.call("PUT", "/api/v1/tables/hosts", body={"rows": {}}).status == 201
     for rule in RULES:
         path = f"{FILTERS}/{rule['id']}"
         assert site.web.call("PUT", path, body=rule).status == 201, rule
@@ -81,6 +82,7 @@ def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):
         assert {name: after.get(name) for name in own} == {name: before[name] for name in own}
         assert "rrule" not in rule or after.get("timezone", "UTC") == rule.get("timezone", "UTC")
         site.web.call("DELETE", path)
+    site.web.call("DELETE", "/api/v1/tables/hosts")
 
 
 def test_wildcard_and_word_conditions_appear_as_form_rows(admin, site):
