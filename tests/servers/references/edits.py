@@ -35,7 +35,7 @@ WEIGHTS = {"rename": 1, "name as shown": 4, "other case": 4, "typo": 5, "empty":
 _ID = r"(?<![\w@/.-])(?:[ptorbcjx]-[a-z]+|alarms:(?:read|act)|operator)(?![\w@*-])"
 """The company's ids begin with a letter for their kind. Rights and built-in roles are names too."""
 
-_SHARE_THAT_STAYS = 0.1
+_SHARE_THAT_STAYS = 0.02
 _WORDS = ("Alpha", "Bêta", "core", "DATA", "Ost", "north-2", "平台", "Straße")
 _LOGIN_FIELDS = ("full_name", "mail", "roles", "enabled")
 
