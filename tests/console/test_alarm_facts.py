@@ -50,7 +50,7 @@ def day(site, name):
     """Critical alarms of two teams: 1 is acknowledged, 3 in maintenance, 4 pending, 5 flaps, 6 is silent."""
     paris, lyon = {"site": "paris", "rack: row": 9}, {"site": "lyon", "rack: row": 10}
     site.send(
-        sent(name, 0, team="network", infos=paris, owner="ann", parents=[f"{name}-2"]),
+        sent(name, 0, team="network", infos=paris, owner="nadia", parents=[f"{name}-2"]),
         sent(name, 1, team="network", infos=lyon),
         check(f"{name}-1", 2, event_type="ack", author="bob"),
         sent(name, 2, team="db", infos=lyon),
