@@ -193,7 +193,7 @@ class _Walk:
         declaration = shape.declaration
         if declaration is None:
             return self.mapping(shape, value, path) if isinstance(value, Mapping) else value
-        if siblings.get(declaration.unless):
+        if siblings.get(declaration.unless) or value == declaration.default:
             return value
 
         blank = Reference(path, declaration.target, "", declaration, is_history=self.is_history)

@@ -42,6 +42,7 @@ class Declaration(NamedTuple):
         needs_mail_server: False if a mail address may be saved before the mail server is.
         selects: The field selects by a team, and does not give that team to anything.
         unless: A sibling field. If that is set, the value is another tool's and refers to nothing here.
+        default: The field's default, which forms send like any other value. It need not exist.
     """
 
     target: str
@@ -49,6 +50,7 @@ class Declaration(NamedTuple):
     needs_mail_server: bool = True
     selects: bool = False
     unless: str = ""
+    default: str | None = None
 
 
 def refers_to(target: str, **options: Any) -> Meta:  # noqa: ANN401 - the fields of Declaration
