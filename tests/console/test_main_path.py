@@ -52,6 +52,9 @@ def mails(site):
     ]
     response = site.web.post("/api/v1/config/apply", {"items": items}, "admin")
     assert response.status == 200, response.data
+    # The first mail tells Ann that she is on call.
+    eventually(lambda: smtp.handler.mails)
+    smtp.handler.mails.clear()
     yield smtp.handler.mails
     smtp.stop()
 

@@ -225,7 +225,7 @@ def test_invalid_input_is_rejected_with_the_name_of_its_field(site):
         "title": ("POST", "/incidents", {"title": " "}),
         "severity": ("PATCH", path, {"severity": 4}),
         "began": ("PATCH", path, {"began": "2040-01-01T00:00:00Z"}),
-        "business_services": ("PATCH", path, {"business_services": ["wiki"]}),
+        "business_services[0]": ("PATCH", path, {"business_services": ["wiki"]}),
         "message": ("POST", f"{path}/notes", {"message": ""}),
         "page": ("POST", f"{path}/updates", UPDATE | {"page": "other"}),
         "to": ("POST", f"{path}/roles", {"role": "lead", "to": "ann@example.org"}),
