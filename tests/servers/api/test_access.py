@@ -167,7 +167,7 @@ def test_a_role_change_takes_effect_within_moments(web, site_db):
     eventually(lambda: seen() == len(RESOURCES))
     web.call("PUT", "/api/v1/roles/wall", body={"rights": ["alarms:read"]})
     eventually(lambda: seen() == len(PLACES))
-    web.call("DELETE", "/api/v1/roles/wall")
+    web.call("PUT", "/api/v1/roles/wall", body={"rights": ["events:read"]})
     eventually(lambda: seen() == 403)
 
 

@@ -253,4 +253,5 @@ def test_a_saved_view_is_private_until_it_is_shared(web, delegate):
     assert web.call("PATCH", path, "reader", {"start": ["reader"]}).status == 403
     assert web.call("PATCH", path, "admin", {"start": ["reader"]}).status == 200
     assert [view["id"] for view in call(web, "GET", "views?role=reader", key=delegate).json["data"]] == [made["id"]]
+    assert web.call("PATCH", path, "admin", {"start": []}).status == 200
     assert web.call("DELETE", path, "reader").status == 200

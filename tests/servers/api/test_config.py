@@ -332,8 +332,8 @@ def test_apply_handles_ten_thousand_windows_and_five_thousand_rules(web):
     window = BY_ID["sundays"] | {"reason": "Weekly patching of the web servers"}
     items = [window | {"id": f"w{number}", "hosts": [f"a{number}", f"b{number}"]} for number in range(10_000)]
     items += [BY_ID[name] | {"id": f"{name}{number}"} for name in ("owners", "by-chat") for number in range(2500)]
-    assert len(send(web, "apply", items).changes) == 15_000
-    assert send(web, "plan", export(web)).unchanged == 15_000
+    assert len(send(web, "apply", [BY_ID["hosts"], *items]).changes) == 15_001
+    assert send(web, "plan", export(web)).unchanged == 15_001
     assert [entry for entry in trail(web) if str(entry["after"]).startswith("left out")] == []
     assert len(send(web, "apply", [], prune=True, kinds=kind_names()).changes) == 15_000
     assert export(web) == ""
