@@ -221,7 +221,8 @@ def test_availability_excludes_maintenance_time_with_or_without_an_open_alarm(ru
     for name, covers, day in (("a", {"pattern": {"team": "shop"}}, 25), ("b", {"hosts": ["web1"]}, 22)):
         times = {"start": f"2026-03-{day}T01:00:00Z", "stop": f"2026-03-{day}T03:30:00Z"}
         site.data("PUT", f"/maintenance-windows/{name}", covers | times)
-    site.data("PUT", "/maintenance-windows/c", {"pattern": {"team": "db"}, "type": "pause", "start": times["start"]})
+    of_other_teams = {"pattern": {"team": {"$ne": "shop"}}, "type": "pause", "start": times["start"]}
+    site.data("PUT", "/maintenance-windows/c", of_other_teams)
     plan_in_advance(db)
     assert " ".join(run("availability", "web1/disk")[1].splitlines()[1].split()) == (
         "web1/disk 81.250 % 2d17h 10h 5h 0s 20h 0s Sat 2026-03-21 09:00 to Wed 2026-03-25 13:00 CET (4d4h)"
