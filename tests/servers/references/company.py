@@ -200,6 +200,8 @@ class Company:
                     self.db[name].replace_one({"_id": document["_id"]}, document, upsert=True)
             if current:
                 self.db[name].delete_many({"_id": {"$in": list(current)}})
+        # While an alert with a mistyped label fires, that label counts as a team.
+        self.db["alarms"].delete_many({"alerts.team": {"$nin": list(TEAMS)}})
         self.db["rule_versions"].update_many({}, {"$inc": {"version": 1}})
 
     def list_alerts(self):
