@@ -92,7 +92,7 @@ def test_a_receiver_that_a_channel_uses_cannot_be_deleted(site):
     site.data("PATCH", "/me/contact", LADDER)
     response = site.call("DELETE", "/receivers/sms", None, "admin")
     assert response.status == 400
-    assert "contact alice" in response.json["detail"]
+    assert "contact Alice" in response.json["detail"]
 
 
 def test_the_first_change_creates_the_contact_from_the_account(site):

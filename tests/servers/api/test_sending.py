@@ -56,8 +56,8 @@ def test_a_manual_send_request_reaches_the_dispatcher(web, send_requests, alarm,
 @pytest.mark.parametrize(
     ("asked", "status", "why"),
     [
-        (("a1", "jira"), 400, "those that make tickets or page: desk"),
-        (("a1", "ann@example.org"), 400, "the id of a receiver"),
+        (("a1", "jira"), 400, "there is no receiver jira. Choose desk"),
+        (("a1", "ann@example.org"), 400, "there is no receiver ann@example.org"),
         (("a1", "desk", "reader"), 403, "alarms:act"),
         (("a9",), 404, "a9"),
         (("a3",), 409, "it is resolved"),
