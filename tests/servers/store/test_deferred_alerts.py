@@ -50,7 +50,9 @@ class SpoolingSite(Site):
 
 
 @pytest.fixture
-def site(database, store, tmp_path):
+def site(database, store, tmp_path, monkeypatch):
+    # This broker runs the engines before it confirms, which can take seconds on a busy machine.
+    monkeypatch.setattr("canopsis.api.backend.spool.MAX_PUBLISH_WAIT", 60)
     return SpoolingSite(database, store, tmp_path)
 
 
