@@ -133,9 +133,9 @@ class TestPeople:
         received = pages(replace(self.DEAD_PAGER, destination=receiver), self.FAILS, rules=rules)
         assert (0, FALLBACK, "CRITICAL db raid (fallback)") in received
 
-    def test_the_step_after_a_disabled_user_follows_at_once(self):
+    def test_the_next_member_is_paged_in_place_of_a_disabled_user(self):
         received = pages(DisableUser(-1, "alice"), self.FAILS, Report(HOUR, "db/raid", OK), rules=(THEN_BOSS,))
-        assert received == [(0, BOSS, "CRITICAL db raid (escalated)")]
+        assert received == [(0, BOB, "CRITICAL db raid"), (15, BOSS, "CRITICAL db raid (escalated)")]
 
     def test_the_next_person_on_call_learns_of_an_acknowledged_alarm(self):
         assert play(self.FAILS, Act(MINUTE, "db/raid", "ack")) == [
