@@ -19,8 +19,13 @@ NAMES_AN_ITEM = re.compile(
 )
 """Told by the label, so that a field which does not declare its reference is found."""
 
-NAME_NO_ITEM = {"mail-servers": "User", "setup": "User", "report-schedules": "To *", "hosts": "Value of role"}
-"""The user of a mail server, mail addresses, and an info of a host."""
+NAME_NO_ITEM = {"mail-servers": "User", "setup": "User", "report-schedules": "To *"}
+NAME_NO_ITEM |= {"hosts": "Value of role", "entities": "Value of role"}
+NAME_NO_ITEM |= {"people": "Set by the user", "users": "Set by the user"}
+"""The user of a mail server, mail addresses, an info of a host, and a list of fields."""
+
+DETAILS = ["on-call&item=demo-network", "maintenance&item=demo-patching"]
+"""The details that no row of a table opens."""
 
 OPENS_A_FORM = re.compile(
     r"^(New|Edit|Add |Assign\b|Page\b|Escalate\b|Plan |Hand over|I am away|Save this view|Declare|Make a ticket|Delete)"
@@ -89,16 +94,16 @@ def examine_forms(place, named_ids, screen):
         expect(dialog).to_have_count(0)
 
 
-# The audit trail shows the paths of requests.
-@pytest.mark.parametrize("screen", sorted({*SCREENS} - {"audit"}))
+# The audit trail shows the paths of requests, and an event's details its fields as they were sent.
+@pytest.mark.parametrize("screen", [*sorted({*SCREENS} - {"audit", "events"}), *DETAILS])
 def test_names_and_lists(visitor, named_ids, screen):
     page, main = visitor.page, visitor.page.locator("main")
     visitor.open(f"screen={screen}")
     visitor.await_screen()
     found = [*find_ids(main, named_ids), *examine_forms(main, named_ids, screen)]
 
-    rows = main.locator(".row [data-column=component], .list tbody tr > :first-child button")
-    if rows.count():
+    rows = main.locator(".row [data-column=component], tbody [data-column]:first-child > button")
+    if rows.count() and screen not in DETAILS:
         rows.first.click()
         page.wait_for_url(re.compile("(item|alarm)="))
         own_id = page.evaluate("new URLSearchParams(location.search).get('item')")
