@@ -39,7 +39,7 @@ def find_same_person(records: list[PersonRecord], profile: Profile) -> PersonRec
     if not profile.mail:
         return None
     same = [record for record in records if record.is_person and _has_profile(record, profile)]
-    # Somebody who already exists twice must not get a third record. The half that is paged stands for them.
+    # If an unlinked contact and a login both match, use the contact, so that no third record is created.
     paged = [record for record in same if record.contact is not None]
     if paged:
         return min(paged, key=lambda record: record.user is None)

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from itertools import count
 
 _MAX_BASE_LENGTH = 60
-"""Leaves room for a number within the 64 characters of an id."""
+"""An id has at most 64 characters, and a number may be appended to make it unique."""
 
 
 def split_name(name: str) -> list[str]:

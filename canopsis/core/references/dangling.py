@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 HOSTS, ALERTS = "hosts", "alerts"
-"""They stand in for a kind of item, where a name is on entities or on the alerts that fire."""
+"""Used in place of a kind when a name is found on hosts or firing alerts, not in the configuration."""
 
 _ADMIN_KINDS = ("user", "role", "report-schedule")
 

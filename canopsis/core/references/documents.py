@@ -18,7 +18,7 @@ from canopsis.core.references.fields import BUSINESS_SERVICE, CONTACT, MAIL_SERV
 from canopsis.core.references.names import Names
 
 FACT_TARGETS = {"team": TEAM, "owner": PERSON}
-"""What the attributes of an entity refer to."""
+"""The kind of reference in an entity's ``team`` and ``owner`` fields."""
 
 TEAM_CONDITION = "team-condition"
 """The target of a regular expression or a wildcard that tests the team."""

@@ -22,7 +22,7 @@ Items = Mapping[str, Mapping[str, Any]]
 """The documents of one kind, by id. Only their names are read."""
 
 _KINDS_OF = {TEAM: (TEAM, CONTACT), PERSON: (CONTACT, TEAM)}
-"""A contact can stand for a team, and a team can own a host."""
+"""The kinds to search, in order. A ``team`` field may name a contact, and an ``owner`` field may name a team."""
 
 
 @lru_cache(maxsize=16_384)

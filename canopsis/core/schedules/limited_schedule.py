@@ -63,7 +63,7 @@ class LimitedSchedule(Schedule):
         return None
 
     def _find_hours(self, since: float) -> Period | None:
-        """Return the running or next period of the hours. If there is none, none begins within a week."""
+        """Return the running or next period of the hours, looking one week ahead."""
         # The periods are computed and cached a month at a time. The margins keep those at its edges complete.
         month = local(since, self._zone).date().replace(day=1)
         first, last = month - timedelta(days=14), month + timedelta(days=31 + 14)

@@ -60,7 +60,7 @@ class RespellingStore(rules.RuleStore[D]):
 def migrate(db: Store) -> None:
     """Migration: store ids in place of names. Raises StoreError."""
     names = read_names(db)
-    # No engine runs now. At other times they own the alarms, and correct them with the next event.
+    # Only a migration may write alarms, because the engines are stopped. Otherwise the next event corrects them.
     with store_errors("writing alarms"):
         for (target, text), item_id in _find_on_alarms(db, names).items():
             for field in (field for field, own in _ALARM_FIELDS.items() if own == target):
@@ -138,7 +138,7 @@ def _find_on_alarms(db: Store, names: Names) -> Respellings:
 
 
 def _find_frozen(db: Store, names: Names) -> set[tuple[str, str]]:
-    """Return the target and the id of each team or owner whose spellings some role tells apart."""
+    """Return the teams and owners whose names must not become ids, because that would change a role's scope."""
     terms = list(_list_scope_terms(db))
     frozen = set()
     for fact, target in FACT_TARGETS.items():
