@@ -130,7 +130,16 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
         backlog = math.inf
         while not until(is_done, _STALL_SECONDS):
             previous, backlog = backlog, notifications.count_waiting(db)
-            assert backlog < previous, f"no progress in {_STALL_SECONDS} s, with {backlog} messages waiting"
+            assert backlog < previous, f"no progress in {_STALL_SECONDS} s: {_describe_unfinished(db, clock.now())}"
+
+
+def _describe_unfinished(db: client.Store, now: float) -> dict[str, Any]:
+    return {
+        "now": now,
+        "messages waiting": notifications.count_waiting(db),
+        "change": db[change_feed.COLLECTION].find_one(),
+        "timer": db[notices.COLLECTION].find_one({"wake_at": {"$gte": 0, "$lte": now + 3600}}),
+    }
 
 
 def main(settings: str, path: str):

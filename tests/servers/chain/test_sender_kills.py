@@ -194,7 +194,9 @@ def _configure(db: Store, url: str):
     for lane in LANES:
         way = {"notifier": "webhook", "settings": {"url": f"{url}/{lane}", "timeout": 0.3 if lane == "silent" else 30}}
         rule = {"id": lane, "pattern": {"connector_name": lane}, "on": ["opened", "resolve"]}
-        rules.put(db, RuleUpdate("notification-rule", rule | (way if lane == "direct" else {"to": [lane], "after": 0})))
+        # A crash can leave an alarm open. With its hourly reminder, a sender would never run out of work.
+        paging = {"to": [lane], "after": 0, "repeat": "never"}
+        rules.put(db, RuleUpdate("notification-rule", rule | (way if lane == "direct" else paging)))
         rules.put(db, RuleUpdate("receiver", way | {"id": lane, "per_minute": LIMIT if lane == "limited" else 100_000}))
 
 
