@@ -71,7 +71,7 @@ function Loaded({ query }) {
 function Hours({ hours }) {
   const notes = [
     !hours.is_complete && t("This period has not ended, so it is counted until now."),
-    t("Each hour counts once: as a holiday, or else as weekend, or else as night or day, in the person's time zone."),
+    t("Each hour is counted once: as a holiday, or else as weekend, or else as night or day, in the person's time zone."),
     t("A rota's hours count from its creation, and no later edit changes them."),
   ];
   return html`<h2>${daysInWords(/** @type {any} */ (hours))}</h2>
