@@ -180,6 +180,10 @@ class _Walk:
         for name, value in document.items():
             if part := shape.by_field.get(name, shape.values):
                 changed[name] = walk.value(part, value, path=f"{path}.{name}" if path else name, siblings=document)
+        for name, part in shape.by_field.items():
+            if part.declaration and _needs_default(document, name, part.declaration):
+                target, default = part.declaration.target, part.declaration.default or ""
+                self.visitor(Reference(name, target, default, part.declaration, needed_by=default))
         return changed
 
     def value(self, shape: _Shape, value: object, *, path: str, siblings: Mapping[str, Any]) -> object:
@@ -293,6 +297,11 @@ class _Walk:
             else:
                 spellings.append(operand)
         return operands if spellings == operands else _without_repeats(spellings)
+
+
+def _needs_default(document: Mapping[str, Any], name: str, declaration: fields.Declaration) -> bool:
+    has_default = document.get(name, declaration.default) == declaration.default
+    return has_default and bool(document.get(declaration.default_needed_if))
 
 
 def _without_repeats(items: list[object]) -> list[object]:

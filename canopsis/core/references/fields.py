@@ -42,7 +42,8 @@ class Declaration(NamedTuple):
         needs_mail_server: False if a mail address may be saved before the mail server is.
         selects: The field selects by a team, and does not give that team to anything.
         unless: A sibling field. If that is set, the value is another tool's and refers to nothing here.
-        default: The field's default, which forms send like any other value. It need not exist.
+        default: The field's default, which forms send like any other value. It need not exist yet.
+        default_needed_if: A sibling field. If that is set, the default is in use.
     """
 
     target: str
@@ -51,6 +52,7 @@ class Declaration(NamedTuple):
     selects: bool = False
     unless: str = ""
     default: str | None = None
+    default_needed_if: str = ""
 
 
 def refers_to(target: str, **options: Any) -> Meta:  # noqa: ANN401 - the fields of Declaration

@@ -81,7 +81,9 @@ class StatusPage(ConfigObject, kw_only=True):
         str, Meta(description="Links in mails start with this address; empty: that of the console.", max_length=255)
     ] = ""
     mail_server: Annotated[
-        str, Meta(description="The id of the mail server for subscribers."), refers_to(MAIL_SERVER, default="default")
+        str,
+        Meta(description="The id of the mail server for subscribers."),
+        refers_to(MAIL_SERVER, default="default", default_needed_if="subscriptions"),
     ] = "default"
     mails_per_minute: Annotated[
         int, Meta(description="Keep it below the limit of that mail server.", ge=1, le=1200)

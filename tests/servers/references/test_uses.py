@@ -16,6 +16,13 @@ def test_what_is_in_use_is_not_deleted(company):
         assert use in company.rejection("DELETE", path)
 
 
+def test_a_status_page_uses_the_default_mail_server_only_while_it_has_subscriptions(company):
+    [page] = company.require("GET", "/status-pages")
+    assert "status page" not in company.rejection("DELETE", "/mail-servers/default")
+    company.require("PATCH", f"/status-pages/{page['id']}", {"subscriptions": True})
+    assert "status page Us" in company.rejection("DELETE", "/mail-servers/default")
+
+
 def test_a_team_that_only_labels_name_is_in_use_and_its_replacement_gets_their_pages(company):
     company.require("POST", "/teams", {"id": "queues", "name": "Queues", "members": ["p-eve"]})
     company.labels["t-web"] = "Queues"
