@@ -1,7 +1,7 @@
 /** The frame around every screen: navigation, connection badge and account menu. */
 import { useUnhandledCount } from "./alarms/count.js";
 import { address, call } from "./base/api.js";
-import { directory } from "./base/directory.js";
+import { directory, personName } from "./base/directory.js";
 import { operation } from "./base/document.js";
 import { html, useEffect, useLayoutEffect, useState } from "./base/html.js";
 import { logOut, may, me } from "./base/me.js";
@@ -98,12 +98,13 @@ function useView(screen) {
 
 function Account() {
   const who = useStore(me);
+  const name = personName(who?.name);
   const { theme, language } = useStore(prefs);
   const speak = (/** @type {any} */ event) => {
     prefer({ language: event.currentTarget.value });
     location.reload();
   };
-  return html`<${Menu} label=${html`<span class="who">${who?.name}</span>`} name=${t("{name}: account", { name: who?.name })} plain=${true}>
+  return html`<${Menu} label=${html`<span class="who">${name}</span>`} name=${t("{name}: account", { name })} plain=${true}>
     <p class="roles">${who?.roles.join(", ")}</p>
     <label>${t("Theme")}<select value=${theme} onChange=${(/** @type {any} */ event) => prefer({ theme: event.currentTarget.value })}>
       ${THEMES.map((each) => html`<option value=${each.name}>${t(each.label)}</option>`)}</select></label>

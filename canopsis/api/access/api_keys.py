@@ -17,7 +17,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.core.events.fields import SCALES
-from canopsis.core.references.fields import RoleId
+from canopsis.core.references.fields import Login, RoleId
 from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
 from canopsis.store.access import accounts, revoked_keys, users
@@ -49,14 +49,14 @@ class OwnKeyRequest(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 class UserKeyRequest(OwnKeyRequest, kw_only=True):
     """An API key to create for a given user."""
 
-    user: Annotated[str, text("The owner of the key.", MAX_USER_NAME_LENGTH)]
+    user: Annotated[Login, text("The owner of the key.", MAX_USER_NAME_LENGTH)]
 
 
 class ApiKey(msgspec.Struct, kw_only=True):
     """An API key. ``last_used`` may lag by up to a minute."""
 
     id: str
-    user: str
+    user: Login
     role: str | None
     until: datetime | None
     created: datetime | None
@@ -74,7 +74,7 @@ class RevokedApiKey(msgspec.Struct, kw_only=True):
     """A key that was revoked or replaced, or whose user was deleted. A post with it raises its source's alarm."""
 
     id: str
-    user: str
+    user: Login
     name: str
     revoked: datetime
     sources: list[str]

@@ -13,6 +13,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.core.parameters import text
+from canopsis.core.references.fields import Login
 from canopsis.errors import RequestError
 from canopsis.store.access import sessions
 from canopsis.store.access.sessions import OwnSessionQuery, SessionQuery
@@ -27,7 +28,7 @@ class Session(msgspec.Struct, kw_only=True):
     """A session. ``browser`` is the user agent; ``current`` marks the caller's session."""
 
     id: str
-    user: str
+    user: Login
     created: datetime
     expires: datetime
     address: str

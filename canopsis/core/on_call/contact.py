@@ -14,6 +14,7 @@ from canopsis.core.on_call.addresses import (
     check_addresses,
 )
 from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, ContactAddress, check_direct_address
+from canopsis.core.references.fields import Login
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.durations import ambiguity_of, seconds_of
 from canopsis.core.schedules.zones import zone_of
@@ -41,7 +42,9 @@ class Contact(ConfigObject, kw_only=True):
 
     to: Annotated[list[ContactAddress], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
-    user: Annotated[str, Meta(description="This person's login. Omit it to keep the current one.", max_length=64)] = ""
+    user: Annotated[Login, Meta(description="This person's login. Omit it to keep the current one.", max_length=64)] = (
+        ""
+    )
     timezone: Annotated[
         str, Meta(description="Where this person sleeps, such as Europe/Paris; empty: that of reports or rotas.")
     ] = ""

@@ -67,3 +67,6 @@ RoleId = Annotated[str, refers_to(ROLE)]
 BusinessServiceId = Annotated[str, refers_to(BUSINESS_SERVICE)]
 PersonId = Annotated[str, refers_to(PERSON)]
 Recipient = Annotated[str, refers_to(RECIPIENT)]
+
+Login = Annotated[str, Meta(extra_json_schema={SCHEMA_KEY: "login"})]
+"""A login gets a picker and is shown by its name. It is not checked: one from LDAP or OIDC exists only once used."""

@@ -16,6 +16,7 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.parameters import moment, text
+from canopsis.core.references.fields import Login
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, window
@@ -43,7 +44,7 @@ class AuditEntry(msgspec.Struct, kw_only=True):
 
     id: str = msgspec.field(name="_id")
     at: datetime
-    user: str
+    user: Login
     via: str = ""
     address: str = ""
     right: str

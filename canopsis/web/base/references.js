@@ -86,7 +86,7 @@ export function labelOf(target, id) {
       /\b(team|owner):([\w.-]+)(?![^\s,])/g,
       (_, fact, name) => `${fact}:${quoted(labelOf(CONDITION_TARGETS[fact], name))}`,
     );
-  if (target === "person" && personName(id) !== id) return personName(id);
+  if (["person", "login"].includes(target) && personName(id) !== id) return personName(id);
   return itemsOf(LISTS[target === "person" ? "team" : target] ?? "").find((item) => item.id === id)?.name || id;
 }
 

@@ -23,20 +23,12 @@ export function withUsualFirst(schema, usual) {
   return { ...schema, properties: Object.fromEntries([...first, ...folded]) };
 }
 
-/** @param {Schema} schema */
-const withLoginPicker = (schema) => ({
-  ...schema,
-  properties: { ...schema.properties, user: { ...schema.properties.user, "x-ref": "login" } },
-});
-
 /** @type {Record<string, (schema: Schema) => Promise<Schema>>} by the path of their list */
 export const SCHEMAS = {
   "/api/v1/contacts": async (schema) => {
     const usual = { id: {}, name: { description: HELP.name.label }, to: { description: HELP.to.label } };
-    return withUsualFirst(withLoginPicker(schema), usual);
+    return withUsualFirst(schema, usual);
   },
-
-  "/api/v1/keys": async (schema) => withLoginPicker(schema),
 
   "/api/v1/teams": async (schema) => {
     const id = { suggested: async () => (await valuesInUse()).get("team") ?? [] };
