@@ -1,7 +1,7 @@
 /** The frame around every screen: navigation, connection badge and account menu. */
 import { useUnhandledCount } from "./alarms/count.js";
 import { address, call } from "./base/api.js";
-import { directory, personName } from "./base/directory.js";
+import { awaitNames, directory, personName } from "./base/directory.js";
 import { operation } from "./base/document.js";
 import { html, useEffect, useLayoutEffect, useState } from "./base/html.js";
 import { logOut, may, me } from "./base/me.js";
@@ -91,7 +91,7 @@ function useView(screen) {
   const [views, setViews] = useState(/** @type {Record<string, any>} */ ({}));
   useLayoutEffect(() => {
     if (!screen || views[screen.name]) return;
-    (screen.load ?? loadList)().catch(() => LoadingFailed).then((view) => setViews((before) => ({ ...before, [screen.name]: view })));
+    Promise.all([(screen.load ?? loadList)().catch(() => LoadingFailed), awaitNames()]).then(([view]) => setViews((before) => ({ ...before, [screen.name]: view })));
   }, [screen]);
   return screen && views[screen.name];
 }

@@ -10,6 +10,8 @@ import { t } from "./text.js";
 
 export const PEOPLE = "/api/v1/on-call-people";
 
+const MAX_WAIT_MS = 1000;
+
 /** @type {Directory} */
 const NOT_LOADED = { contacts: [], rotas: [], teams: [], receivers: [], users: [] };
 
@@ -61,6 +63,15 @@ export function itemsOf(list) {
 }
 
 export const hasLoadedNames = () => getDirectory() !== NOT_LOADED;
+
+/** Resolves when the names have arrived, so that a screen does not show ids first. Slow names never hold it for long. */
+export async function awaitNames() {
+  if (hasLoadedNames()) return;
+  await new Promise((resolve) => {
+    setTimeout(resolve, MAX_WAIT_MS);
+    loadDirectory().then(resolve, resolve);
+  });
+}
 
 /** @param {string} id */
 export const contactName = (id) => getDirectory().contacts.find((contact) => contact.id === id)?.name || id;
