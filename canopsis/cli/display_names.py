@@ -1,4 +1,4 @@
-"""Shows people and teams by their names on a terminal."""
+"""Shows people, teams and rotas by their names on a terminal."""
 
 from __future__ import annotations
 
@@ -41,11 +41,19 @@ class DisplayNames:
             return self._people.get(value) or self._teams.get(value, value)
         if field == "team":
             return self._teams.get(value, value)
+        if field == "rota":
+            return self._rotas.get(value, value)
+        if field == "rotas":
+            return [self._rotas.get(rota_id, rota_id) for rota_id in value]
         return self._people.get(value, value) if field in _PERSON_FIELDS else value
 
     @cached_property
     def _teams(self) -> dict[str, str]:
         return {team["id"]: team["name"] for team in self._read_named("teams")}
+
+    @cached_property
+    def _rotas(self) -> dict[str, str]:
+        return {rota["id"]: rota["name"] for rota in self._read_named("rotas")}
 
     @cached_property
     def _people(self) -> dict[str, str]:

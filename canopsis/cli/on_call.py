@@ -155,7 +155,7 @@ def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     duties = page["data"]
     for start in range(_PAGE, page["total"], _PAGE):
         duties += _request(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
-    rows = [_duty(duty, zone) for duty in duties]
+    rows = [_duty(duty, zone) for duty in map(DisplayNames(api).replace_ids, duties)]
     _show(args, duties, ("ROTA", "FIRST", "SECOND", "UNTIL", "THEN", "NEXT GAP"), rows, "there is no rota")
     # A user who may not read contacts still gets the table.
     if not args.json and (response := api.call("GET", f"{PREFIX}/inactive-contacts")).good:
@@ -240,7 +240,7 @@ def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
             times.format_period(override["start"], override["stop"], zone),
             override["name"] or nobody,
         )
-        for override in created
+        for override in map(DisplayNames(api).replace_ids, created)
     ]
     _show(args, created, ("ROTA", "PLACE", "WHEN", "STANDS IN"), rows, f"{args.contact} has no shift in this period")
     if not args.json:
@@ -258,7 +258,7 @@ def _list_absences(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
             _with_availability(absence["replacement_name"], absence) or "the next in each rota",
             ", ".join(absence["rotas"] or ["all"]),
         )
-        for absence in absences
+        for absence in map(DisplayNames(api).replace_ids, absences)
     ]
     return _show(args, absences, ("ID", "CONTACT", "WHEN", "STANDS IN", "ROTAS"), rows, "there are no absences")
 

@@ -24,6 +24,8 @@ def lists(api):
         "alarm-groups": [{"value": "net", "count": 1, "state": 2, "unhandled": 1}],
         "hosts": [HOST],
         "entities": [HOST | {"inherited": {"owner": "bob"}}],
+        "rotas": [{"id": "ops", "name": "Night watch"}],
+        "on-call": [{"rota": "ops", "shadows": []} | dict.fromkeys(("first", "second", "next", "until", "gap"))],
         "overrides": [{"id": "o1", "contact": "bob"} | PERIOD],
     }
 
@@ -54,6 +56,7 @@ def run(capsys, monkeypatch):
         ("alarms --group-by team", "Core Network"),
         ("hosts", "Core Network"),
         ("entities list", "Bob Durand"),
+        ("on-call now", "Night watch"),
         ("on-call overrides ops", "Bob Durand"),
     ],
 )
