@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, Literal
 
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.on_call.addresses import ACCOUNT_KINDS, address_of
+from canopsis.core.references.documents import find_references, pages_alarm_field
 
 UserState = Literal["disabled", "deleted"]
 
@@ -47,23 +47,17 @@ def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], n
 
 
 def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[tuple[Dependent, set[Dependent]]]:
-    """Yield each rota, team, contact, rule and settings object, paired with the set of those that it refers to."""
-    for rota in by_kind["rota"].values():
-        yield Dependent("rota", rota.id), {Dependent("contact", name) for name in rota.contacts(now)}
-    for team in by_kind["team"].values():
-        yield Dependent("team", team.id), {Dependent(*named) for named in team.references().values()}
-    for contact in by_kind["contact"].values():
-        yield Dependent("contact", contact.id), _named_by(contact.to)
-    for rule in by_kind["notification-rule"].values():
-        if rule.enabled:
-            addresses = (text for step in (rule, *rule.escalate) for text in step.to)
-            yield Dependent("notification-rule", rule.id), _named_by(addresses)
-    for settings in by_kind["notification-settings"].values():
-        yield Dependent("notification-settings", settings.id), _named_by(settings.fallback)
-
-
-def _named_by(addresses: Iterable[str]) -> set[Dependent]:
-    return {
-        Dependent("contact" if address.kind in ACCOUNT_KINDS else address.kind, address.name)
-        for address in map(address_of, addresses)
-    }
+    """Yield each enabled item, with the items to which it passes a page."""
+    for kind, items in by_kind.items():
+        for item in items.values():
+            document = msgspec.to_builtins(item)
+            if not document.get("enabled", True):
+                continue
+            recipients = {
+                Dependent(reference.target, reference.name)
+                for reference in find_references(type(item), document, now)
+                if reference.declaration.forwards_pages and not reference.selects
+            }
+            if pages_alarm_field(document, "team"):
+                recipients.add(_ANY_TEAM)
+            yield Dependent(kind, item.id), recipients

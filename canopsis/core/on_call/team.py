@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import MANAGER, MEMBERS
+from canopsis.core.references.documents import find_references
 from canopsis.core.references.fields import ContactId, RotaId
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
 from canopsis.errors import InputError
@@ -35,20 +36,14 @@ class Team(ConfigObject, kw_only=True):
 
     def check(self) -> None:
         super().check()
-        for field, (kind, name) in self.references().items():
-            if not ID.fullmatch(name):
-                raise InputError(field, name, f"the id of a {kind}")
+        for reference in find_references(Team, msgspec.to_builtins(self), now=0):
+            if not ID.fullmatch(reference.name):
+                raise InputError(reference.field, reference.name, f"the id of a {reference.target}")
+        if "" in (*self.members, *self.rota_ids):
+            field = "members" if "" in self.members else "rota"
+            raise InputError(field, getattr(self, field), "a list without empty entries")
         if not self.members and not self.rota:
             raise InputError.missing("members", self.members, "at least one contact, or else a rota")
-
-    def references(self) -> dict[str, tuple[str, str]]:
-        """Map each field that refers to a contact or rota to its target, as in ``{"manager": ("contact", "ann")}``."""
-        by_field = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
-        for index, rota_id in enumerate(self.rota_ids):
-            by_field[f"rota[{index}]" if isinstance(self.rota, list) else "rota"] = "rota", rota_id
-        if self.manager:
-            by_field["manager"] = "contact", self.manager
-        return by_field
 
     def addresses(self, place: int, role: str) -> list[str]:
         """Return the addresses of the team's manager, its members, or whoever is on call (``place`` 1 is primary)."""

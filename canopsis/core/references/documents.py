@@ -167,6 +167,12 @@ def find_references(struct: type, document: Mapping[str, Any], now: float) -> li
     return [reference for reference in references if not reference.is_history]
 
 
+def pages_alarm_field(document: Mapping[str, Any], field: str) -> bool:
+    """Return whether a rule or a contact has an address such as ``alarm:team``, which names no item by itself."""
+    steps = (document, *document.get("escalate", ()))
+    return any(address.startswith(f"alarm:{field}") for step in steps for address in step.get("to", ()))
+
+
 @dataclass(frozen=True, slots=True)
 class _Walk:
     visitor: Visitor

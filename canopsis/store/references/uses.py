@@ -11,7 +11,7 @@ from msgspec import Meta
 
 from canopsis.core.on_call import absences
 from canopsis.core.references.dangling import ALERTS, HOSTS
-from canopsis.core.references.documents import FACT_TARGETS, find_references
+from canopsis.core.references.documents import FACT_TARGETS, find_references, pages_alarm_field
 from canopsis.core.references.fields import CONTACT, TEAM
 from canopsis.core.references.names import FORMER_NAMES, TEAMS_OF_ALERTS, Names
 from canopsis.core.subject import entity_label
@@ -118,5 +118,4 @@ def _name_hosts(db: Store, spellings: Mapping[str, list[str]]) -> str:
 def is_alarm_field_paged(field: str, documents_of: Callable[[str], Mapping[str, Document]]) -> bool:
     """Return whether an enabled rule, or a contact, pages an address such as ``alarm:team``."""
     items = (*documents_of("notification-rule").values(), *documents_of(CONTACT).values())
-    steps = (step for item in items if item.get("enabled", True) for step in (item, *item.get("escalate", ())))
-    return any(address.startswith(f"alarm:{field}") for step in steps for address in step.get("to", ()))
+    return any(item.get("enabled", True) and pages_alarm_field(item, field) for item in items)
