@@ -153,6 +153,8 @@ class ReferenceCheck:
             advice = f"Did you mean {_or(nearest)}?"
         elif self.lists_names and 0 < len(index.items) <= _MAX_LISTED:
             advice = f"Choose {_or(sorted(map(index.label, index.items)))}, or create it first"
+        if reference.target == RECEIVER and reference.declaration.target == RECIPIENT:
+            noun = "person, rota, team or receiver"
         problem = f"there is no {noun} {bounded(reference.name, 80)}"
         return InputError(reference.field, reference.text, f"a {noun} that exists", problem=problem, advice=advice)
 

@@ -35,7 +35,7 @@ def test_only_an_admin_changes_the_settings(web):
         ({"console_url": "https://canopsis.example.org/console?screen=alarms"}, "console_url", "without a user, ?"),
         ({"heartbeat_url": "checks.example.org/ping"}, "heartbeat_url", "http:// or https://"),
         ({"fallback": ["alarm:team"]}, "fallback[0]", "does not depend on the alarm"),
-        ({"fallback": ["two words"]}, "fallback[0]", "a receiver that exists"),
+        ({"fallback": ["two words"]}, "fallback[0]", "a person, rota, team or receiver that exists"),
         ({"fallback": ["rota:night"]}, "fallback[0]", "a rota that exists"),
         ({"fallback": ["ops@example.org"]}, "fallback[0]", "mail server"),
     ],
