@@ -167,7 +167,8 @@ def test_a_role_change_takes_effect_within_moments(web, site_db):
     eventually(lambda: seen() == len(RESOURCES))
     web.call("PUT", "/api/v1/roles/wall", body={"rights": ["alarms:read"]})
     eventually(lambda: seen() == len(PLACES))
-    web.call("PUT", "/api/v1/roles/wall", body={"rights": ["events:read"]})
+    # The API does not delete a role that is in use, but an earlier release may have.
+    RuleStore(KIND.name).delete(site_db, "wall", None)
     eventually(lambda: seen() == 403)
 
 
