@@ -16,7 +16,7 @@ from canopsis.core.notifications.messages.wording import counted, format_time, o
 from canopsis.core.notifications.recipients.directory import Audience, Destination, Directory
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.rule import ActiveRule, Mode
-from canopsis.core.notifications.shift_notices import find_quiet_destinations
+from canopsis.core.notifications.shift_notices import find_destinations
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.absences import Absence
 from canopsis.core.on_call.addresses import address_of
@@ -183,7 +183,7 @@ class ReadinessCheck:
             return "no-channel"
         if all(push_contact_id(name) for name in working):
             return "push-only"
-        if person.remind and not find_quiet_destinations(addresses, self.directory, self.receivers, at):
+        if person.remind and not find_destinations(addresses, self.directory, self.receivers, now=at):
             return "no-reminders"
         return None
 

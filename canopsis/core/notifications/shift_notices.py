@@ -28,6 +28,9 @@ OUTBOX_PREFIX = "shifts:"
 QUIET_NOTIFIERS = ("mail", "slack", "slack_app", "mattermost", "teams", "telegram", "ntfy", "pushover", "log")
 """The notifiers that carry shift notices. The others ring a phone, open an incident or feed a program."""
 
+SMS = "sms"
+"""Also carries the notice of a changed shift, for a person who has no quiet address."""
+
 _MAX_RECORD_AGE = 86_400
 
 
@@ -126,13 +129,18 @@ def describe_period(period: Period, zone: tzinfo, now: float) -> str:
     return f"from {start} until {stop}"
 
 
-def find_quiet_destinations(
-    addresses: Sequence[str], directory: Directory, receivers: Mapping[str, Receiver], now: float
+def find_destinations(
+    addresses: Sequence[str],
+    directory: Directory,
+    receivers: Mapping[str, Receiver],
+    *,
+    now: float,
+    notifiers: Sequence[str] = QUIET_NOTIFIERS,
 ) -> dict[str, str]:
-    """Resolve addresses to the destinations that carry shift notices, each with the kind of its notifier."""
-    quiet = {}
+    """Resolve addresses to the destinations that use one of these notifiers, each with the kind of its notifier."""
+    destinations = {}
     for name in directory.audience(addresses, (), now).destinations:
         receiver = find_receiver(name, receivers, directory.contacts)
-        if receiver is not None and receiver.notifier in QUIET_NOTIFIERS:
-            quiet[name] = receiver.notifier
-    return quiet
+        if receiver is not None and receiver.notifier in notifiers:
+            destinations[name] = receiver.notifier
+    return destinations

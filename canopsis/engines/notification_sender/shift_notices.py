@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.recipients.receiver import Receiver
-from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
+from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS, SMS
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers import mail
@@ -26,7 +26,7 @@ def build_relay(find_receiver: Callable[[str], Receiver | None], lookup: Lookup)
     def deliver(message: Message, _settings: Settings) -> Receipt | TicketReceipt:
         name = message.alert["receiver"]
         receiver = find_receiver(name)
-        if receiver is None or receiver.notifier not in QUIET_NOTIFIERS:
+        if receiver is None or receiver.notifier not in (*QUIET_NOTIFIERS, SMS):
             raise DeliveryError(f"the receiver {name} was deleted, or no longer takes shift notices", again=False)
         notifier = notifier_of(receiver.notifier)
         try:
@@ -36,6 +36,9 @@ def build_relay(find_receiver: Callable[[str], Receiver | None], lookup: Lookup)
         if notifier is mail.NOTIFIER:
             # A mail with its own body has no button for the link.
             message = replace(message, body=f"{message.body}\n\n{message.link}".strip())
+        elif receiver.notifier == SMS:
+            # An SMS has no subject line.
+            message = replace(message, body=f"{message.subject}. {message.body}")
         return notifier.deliver(message, settings)
 
     return Notifier(SHIFT, "Shift notices.", Settings, deliver)

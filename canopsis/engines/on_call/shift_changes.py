@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -10,7 +11,7 @@ import msgspec
 from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.shift_changes import KnownRota, RotaChange, as_deleted, encode_rota
-from canopsis.core.notifications.shift_notices import ShiftNotice, find_quiet_destinations
+from canopsis.core.notifications.shift_notices import SMS, ShiftNotice, find_destinations
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import inactive_contacts, notifications, rules
@@ -34,6 +35,7 @@ class ShiftChanges:
             return None
         directory = Directory.of(declared, inactive=ctx.ask(inactive_contacts.find_ids))
         records = ctx.ask(known_rotas.read_records)
+        has_mail_server = ctx.ask(rules.get, mail_server.KIND.name, mail_server.DEFAULT) is not None
 
         updates: list[Operation] = []
         entries: list[Operation] = []
@@ -47,15 +49,15 @@ class ShiftChanges:
                 continue
             notices = self._failed.attempt(f"changes of rota {rota_id}", _list_notices, directory, rota_id, record, now)
             for contact_id, notice in notices or ():
-                addresses = [f"contact:{contact_id}"]
-                for name, notifier in find_quiet_destinations(addresses, directory, declared["receiver"], now).items():
-                    # Nobody asked for this notice, so it must not fail on a site that is still being set up.
-                    if "@" not in name or ctx.ask(rules.get, mail_server.KIND.name, mail_server.DEFAULT):
-                        entries.append(
-                            shift_notices.build_outbox_entry(
-                                f"rota {rota_id}", notice, destination=name, notifier=notifier, now=now
-                            )
-                        )
+                destinations = _choose_destinations(
+                    contact_id, directory, declared, has_mail_server=has_mail_server, now=now
+                )
+                entries += [
+                    shift_notices.build_outbox_entry(
+                        f"rota {rota_id}", notice, destination=name, notifier=notifier, now=now
+                    )
+                    for name, notifier in destinations.items()
+                ]
 
         if not updates:
             # Only a run that finds nothing to do is the last, because the writes of another run may fail.
@@ -63,6 +65,16 @@ class ShiftChanges:
             return None
         write = {notifications.COLLECTION: entries} if entries else {}
         return Effects(write=write, afterwards={known_rotas.COLLECTION: updates})
+
+
+def _choose_destinations(
+    contact_id: str, directory: Directory, declared: _Declared, *, has_mail_server: bool, now: float
+) -> dict[str, str]:
+    """Return a person's quiet destinations, or else their SMS, each with the kind of its notifier."""
+    find = partial(find_destinations, [f"contact:{contact_id}"], directory, declared["receiver"], now=now)
+    # Nobody asked for this notice, so it must not fail on a site that is still being set up.
+    quiet = {name: notifier for name, notifier in find().items() if has_mail_server or "@" not in name}
+    return quiet or find(notifiers=[SMS])
 
 
 def _list_notices(

@@ -15,7 +15,7 @@ from canopsis.core.notifications.shift_notices import (
     SentReminders,
     ShiftNotice,
     announce_handover,
-    find_quiet_destinations,
+    find_destinations,
     list_primary_shifts,
     remind_contact,
 )
@@ -112,7 +112,7 @@ class ShiftNotices:
     def _build_outbox_entries(self, decisions: Mapping[str, _Decision], now: float) -> list[Operation]:
         entries: list[Operation] = []
         for owner, decision in decisions.items():
-            destinations = find_quiet_destinations(decision.addresses, self._directory, self._declared["receiver"], now)
+            destinations = find_destinations(decision.addresses, self._directory, self._declared["receiver"], now=now)
             entries += [
                 shift_notices.build_outbox_entry(owner, notice, destination=name, notifier=notifier, now=now)
                 for notice in decision.notices

@@ -1,5 +1,7 @@
 """Shift reminders and handover announcements, from the rota to a real mail server."""
 
+from contextlib import closing
+
 import msgspec
 import pytest
 from aiosmtpd.controller import Controller
@@ -21,6 +23,7 @@ from canopsis.store.notifications import shift_notices
 from tests.servers.store.clockwork import START, Clockwork
 from tests.servers.store.paging_site import at
 from tests.support.inbox import Inbox
+from tests.support.receiver import Receiver
 from tests.support.servers import HOST, eventually, free_port
 
 HOUR, DAY = 3600, 86_400
@@ -81,6 +84,25 @@ def test_an_edit_notifies_who_goes_on_and_off_call_once_also_without_reminders(s
         "ann@example.org: Ann is no longer on call for ops",
         "bob@example.org: Bob is now on call for ops",
     ]
+
+
+def test_somebody_without_a_quiet_address_gets_an_sms_about_going_on_call(site, request):
+    gateway = Receiver()
+    request.addfinalizer(gateway.close)
+    site.save(
+        "receiver", "sms", notifier="sms", settings={"url": gateway.url, "format": "json", "to": ["+15555550100"]}
+    )
+    site.save("contact", "bob", name="Bob", to=["twilio_voice", "sms"])
+    site.watch_changes()
+    site.save("rota", "ops", members=["bob"], start=at(0))
+    site.wait(1)
+    assert site.queued() == ["ann@example.org: Ann is no longer on call for ops", "sms: Bob is now on call for ops"]
+
+    with closing(NotificationSender(SenderOptions())) as sender:
+        sender.beat(site.now, StoreContext(site.db, site.now))
+        eventually(lambda: gateway.bodies)
+    [sms] = gateway.bodies
+    assert sms["text"].startswith("Bob is now on call for ops. On call from now")
 
 
 def test_disabling_a_login_notifies_the_stand_in_and_the_manager_of_the_team(site):
