@@ -94,8 +94,7 @@ def examine_forms(place, named_ids, screen):
         expect(dialog).to_have_count(0)
 
 
-# The audit trail shows the paths of requests, and an event's details its fields as they were sent.
-@pytest.mark.parametrize("screen", [*sorted({*SCREENS} - {"audit", "events"}), *DETAILS])
+@pytest.mark.parametrize("screen", [*sorted(SCREENS), *DETAILS])
 def test_names_and_lists(visitor, named_ids, screen):
     page, main = visitor.page, visitor.page.locator("main")
     visitor.open(f"screen={screen}")

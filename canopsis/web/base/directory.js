@@ -92,12 +92,14 @@ export const rotaName = (id) => getDirectory().rotas.find((rota) => rota.id === 
 const PERSON_FIELD = /^(author|owner|assignee|\w+_by)$/;
 
 /**
- * Returns the name of the person, team or rota that a field refers to, or else the field's value.
+ * Returns the name of the person, team, rota or business service that a field refers to, or else the field's value.
  * @param {string} field @param {string} value
  */
 export function displayName(field, value) {
   if (field === "team") return teamName(value);
   if (field === "rota") return rotaName(value);
+  if (field === "business_service") return itemsOf("business-services").find(({ id }) => id === value)?.name || value;
+  if (field === "recipients") return recipientsInWords(value.split(" "));
   return PERSON_FIELD.test(field) ? personName(value) : value;
 }
 

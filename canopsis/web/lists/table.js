@@ -1,7 +1,8 @@
 /** A table of items. */
+import { displayName } from "../base/directory.js";
 import { keyOf } from "../base/document.js";
 import { html } from "../base/html.js";
-import { labelOf, withNames } from "../base/references.js";
+import { withNames } from "../base/references.js";
 import { t, title } from "../base/text.js";
 import { exported } from "./csv.js";
 import { fieldInWords } from "./facts.js";
@@ -22,7 +23,7 @@ function columnOf(name, cells, schema) {
   const last = name.split(".").pop() ?? "";
   const cell = (/** @type {Thing} */ row) => {
     if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
-    if (name === "resource" && row.component === "business-services") return labelOf("business-service", row.resource);
+    if (name === "resource" && row.component === "business-services") return displayName("business_service", row.resource);
     return cells[name] ? cells[name](row) : fieldInWords(last, withNames(schema?.properties?.[name], read(row, name)));
   };
   return { name, heading: title(last), cell };
