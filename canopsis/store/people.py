@@ -1,4 +1,4 @@
-"""Reads contacts and logins as one list of people, and keeps the two halves of a person equal. Raises StoreError."""
+"""Reads contacts and logins as one list of people, and keeps their names and addresses equal. Raises StoreError."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import OldAndNewRule
 
 LOGIN_PREFIX = "login:"
-"""Begins the id of a person without a contact, if somebody else's contact has their login's name as its id."""
+"""The prefix for the id of a person without a contact, used if another person's contact has the same id."""
 
 
 @dataclass(frozen=True, slots=True)

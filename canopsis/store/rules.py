@@ -307,7 +307,7 @@ def _former_names(old: Document, new: Document) -> Document:
 
 
 def add_former_names(db: Store, kind: str, rule_id: str, names: Sequence[str]) -> None:
-    """Let an item also answer to the names of one that it replaces. Raises StoreError."""
+    """Add the names of a replaced item to the former names of its replacement. Raises StoreError."""
     change = {"$addToSet": {FORMER_NAMES: {"$each": list(names)}}}
     _write_versioned(
         db,

@@ -142,7 +142,7 @@ def _to_document(version: RotaVersion) -> Document:
 def read(db: Store, span: Period, now: float, rota_ids: Collection[str] | None = None) -> dict[str, RotaRecord]:
     """Return the records of the rotas that exist at some time in ``span``, by id. Raises StoreError."""
     with store_errors("reading the record of shifts"):
-        # In this order, a concurrent change is in the record before its new state could be taken for the past.
+        # Read in this order, so that the new state of a concurrent change is never mistaken for the past.
         state = _read_live_state(db, rota_ids)
         newest = _read_newest(db, rota_ids)
         overlapping = {"until": {"$gt": span.start}, "since": {"$lt": min(span.stop, now)}}

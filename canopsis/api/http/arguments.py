@@ -141,7 +141,7 @@ def _targets(kind: type[msgspec.Struct]) -> list[tuple[str, str]]:
 def _with_ids(value: str | list[str], target: str, names: Names) -> str | list[str]:
     if isinstance(value, str):
         return names.resolve(target, value)
-    # The text stays, because history may have it from before it named anything.
+    # Also match the text itself, because older records may have it in place of the id.
     return list(dict.fromkeys([*value, *(item_id for text in value for _, item_id in names.find(target, text))]))
 
 

@@ -179,7 +179,7 @@ class Call:
 
     @property
     def references(self) -> ReferenceCheck:
-        """Resolves and checks names. It reads each kind when it first needs it, so keep it while nothing is written."""
+        """Return a check that resolves names. It caches what it reads, so get a new one after each write."""
         shared: ReferenceCheck | None = self.cache.get(SHARED_REFERENCES)
         return shared or ReferenceCheck(Names(self._read_names), self.now, lists_names=self.scope is None)
 

@@ -55,7 +55,7 @@ def list_shifts(call: Call) -> Response:
     rota_id = call.path[ROTAS.thing.segment]
     record = read_records(call, Period(since, until), [rota_id]).get(rota_id)
     if record is None:
-        # This says why, if the rota is missing or cannot be used.
+        # This raises the right error if the rota is missing or cannot be used.
         rota_of(ROTAS.thing.find(call))
         return many([])
     page, listed = take_page(record.between(since, until), after=query.after, limit=query.limit)

@@ -89,7 +89,7 @@ class ShownPerson(msgspec.Struct, kw_only=True):
 
 
 class AddedPerson(ShownPerson, kw_only=True):
-    """A person, and what adding them has done."""
+    """The result of adding a person."""
 
     was_listed: Annotated[bool, Meta(description="They were already in the list.")]
     has_new_login: Annotated[bool, Meta(description="The login was created. An existing one keeps its password.")]

@@ -1,4 +1,4 @@
-"""Changes a person. Each half is written by the code of its own resource, with that resource's rights and checks."""
+"""Changes a person. The contact and the login are each written by their own resource, with its rights and checks."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def build_record(call: Call, profile: Profile) -> PersonRecord:
 
 
 def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contact: bool = False) -> str:
-    """Apply a change to both halves of a person, and return their id. Both are checked before either is written."""
+    """Change a person's contact and login, and return the person's id. Both are checked before either is written."""
     name = record.profile.name if change.name is UNSET else change.name.strip()
     profile = Profile(name, record.profile.mail if change.mail is UNSET else change.mail)
     stored_contact = call.ask(CONTACTS.thing.get, record.contact.id) if record.contact else None
@@ -107,7 +107,7 @@ def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contac
 def _build_contact(
     call: Call, record: PersonRecord, change: PersonChange, profile: Profile, *, needs_contact: bool
 ) -> Contact | None:
-    """Return the contact as it should be, or None if the person goes on without one."""
+    """Return the contact as it should be, or None if the person needs none."""
     settings = {name: value for name in ("timezone", "phone") if (value := getattr(change, name)) is not UNSET}
     contact = record.contact
     if contact is None:

@@ -1,4 +1,4 @@
-"""Gives every place that names an item to another item of its kind."""
+"""Replaces every reference to an item with a reference to another item of the same kind."""
 
 from __future__ import annotations
 

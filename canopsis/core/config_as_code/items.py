@@ -46,7 +46,7 @@ def kind_names() -> list[str]:
 
 
 def _write_order(kind: str) -> tuple[bool, int, list[str], str]:
-    # A kind needs more kinds than any that it refers to, unless they refer to each other.
+    # Sorting by the number of dependencies puts each kind after those that it refers to.
     needed = list_needed_kinds(kind) | {kind}
     return issubclass(kinds()[kind].struct, Rule), len(needed), sorted(needed), kind
 

@@ -29,7 +29,7 @@ _FIRST, _SECOND, _SHADOW = "on call", "second on call", "a shadow"
 
 
 class KnownRota(msgspec.Struct, frozen=True):
-    """The record of a rota as its people know it.
+    """The version of a rota of which its members were last notified.
 
     Attributes:
         at: When it was recorded, or 0 for a rota that is new.

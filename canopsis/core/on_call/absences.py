@@ -78,7 +78,7 @@ KIND: ConfigKind[Absence] = ConfigKind("absence", Absence)
 
 
 class RotaWithAbsences(Rota, kw_only=True):
-    """A rota with what keeps its people from being on call. It is not configuration.
+    """A rota with the absences and disabled logins of its members. It is not configuration.
 
     Attributes:
         absences: The absences of its people, the oldest first.

@@ -66,7 +66,7 @@ def _choose_offset(layer: RotaLayer, before: RotaLayer | None, now: float) -> in
     if before is None:
         return layer.offset
     if not _has_same_start(layer, before):
-        # The author has set the start. The stored offset may have come along, as in a PATCH, and was for the old one.
+        # The author has changed the start. A PATCH still carries the stored offset, which belongs to the old start.
         return 0 if layer.offset == before.offset else layer.offset
     if layer.members == before.members:
         # A file does not have the offset, or has an outdated one.

@@ -26,7 +26,7 @@ class RecordedPerson(Struct, frozen=True):
 
 
 class RotaVersion(Struct, frozen=True, kw_only=True):
-    """All that the shifts of a rota, and their hours, are computed from for some time.
+    """The inputs from which the shifts and hours of a rota are computed during one period.
 
     Attributes:
         rota: The rota with its absences.

@@ -72,7 +72,7 @@ def find_contacts_of(login: str, contacts: Iterable[Contact]) -> list[Contact]:
 
 
 def is_person(contact: Contact, pagers: Collection[str] = ()) -> bool:
-    """Whether a contact stands for a person, as far as it shows without a login. Others only forward their pages.
+    """Return whether a contact without a login is a person, and does not only forward its pages.
 
     ``pagers`` has the receivers that may reach one person, unlike a chat room.
     """
@@ -131,7 +131,7 @@ class _PairFinder:
         mail = login.mail.casefold()
         has_other_address = any(address.casefold() != mail for address in contact.addresses().values())
         is_shared = len(self._list_logins_with_mail(contact)) > 1 or len(self._contacts_by_mail[mail]) > 1
-        # The doubts that say what joining would do come first, because only one is shown.
+        # Only one reason is shown, so those that warn of a consequence of linking come first.
         doubts: dict[Doubt, bool] = {
             "disabled": not login.enabled,
             "other-address": not has_mail(contact, mail),

@@ -28,7 +28,7 @@ def _is_same_word(first: str, second: str) -> bool:
 
 
 def make_id(name: str, mail: str, taken: Iterable[str]) -> str:
-    """Return an unused id such as ``chloe-petit``. A name in another script gives way to the mail address."""
+    """Return an unused id such as ``chloe-petit``. For a name without Latin letters, use the mail address."""
     from_name, from_mail = ("-".join(split_name(text)) for text in (name, mail.partition("@")[0]))
     base = next((text for text in (from_name, from_mail) if text and text.isascii()), "person")
     return make_unique(base, taken)

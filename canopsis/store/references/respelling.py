@@ -38,7 +38,7 @@ _BATCH_SIZE = 1000
 
 
 class RespellingStore(rules.RuleStore[D]):
-    """Stores teams or people. What has named them before they had this name then gets their id."""
+    """Stores teams or people. Items and hosts that already use the new name are changed to the id."""
 
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
         before = read_items(db, self.kind)
@@ -98,7 +98,7 @@ def resolve_edits(db: Store, edits: Sequence[Edit]) -> list[Edit]:
     respellings = {(target, text): names.resolve(target, text) for target, text in texts if text}
     if all(text == item_id for (_, text), item_id in respellings.items()):
         return list(edits)
-    # What is still spelled this way was left for a scope, which the next run of an import must not change either.
+    # A spelling that is still stored was kept so that a scope does not change. An import must keep it too.
     for key in find_on_entities(db, names):
         respellings.pop(key, None)
 
@@ -112,7 +112,7 @@ def resolve_edits(db: Store, edits: Sequence[Edit]) -> list[Edit]:
 
 def move_entities(db: Store, fact: str, texts: Sequence[str], new: str) -> None:
     """Give a new team or owner to the entities that have one of ``texts``. Raises StoreError."""
-    # The pins and the origin of the value stay, because it is no new decision about these entities.
+    # The pins and the origin of the value stay, because nobody has edited these entities.
     with store_errors("writing entities"):
         while ids := [
             row["_id"] for row in db[entities.COLLECTION].find({fact: {"$in": texts}}, [], limit=_BATCH_SIZE)

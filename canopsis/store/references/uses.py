@@ -73,7 +73,7 @@ class UseFinder:
     def _describe(self, kind: str, item_id: str, document: Document, *, names: Names, used: str) -> list[Use]:
         if kind != absences.KIND.name:
             return [Use(kind, item_id, holders.label_of(item_id, document))]
-        # A person's own absence does not need them.
+        # A person's own absence does not prevent their deletion.
         absent = document["contact"]
         return [] if absent == used else [Use(kind, item_id, names.of(CONTACT).label(absent))]
 

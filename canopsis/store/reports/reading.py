@@ -44,7 +44,7 @@ def _read_rules(db: Store, kind: ConfigKind[D]) -> dict[str, D]:
 
 
 def list_subjects(db: Store) -> list[Subject]:
-    """Return the subjects that have a report: the declared teams, and all that has sums. Raises StoreError."""
+    """Return the subjects that have a report: the declared teams, and any with stored totals. Raises StoreError."""
     resolve_team = read_names(db).resolve_team
     subjects = {Subject("team", team_id) for team_id in rules.saved_times(db, team.KIND.name)}
     for kind, name in map(Subject.of_key, sums.subjects(db)):
