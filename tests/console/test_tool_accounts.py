@@ -7,6 +7,7 @@ from canopsis.ops.wait import until
 from canopsis.store.access import key_sources, tools, users
 from canopsis.store.access.users import AuthKey, User
 from tests.console.console_site import check
+from tests.support.servers import eventually
 
 
 def test_one_action_narrows_the_keys_that_an_upgrade_has_moved(site, admin):
@@ -40,7 +41,10 @@ def test_ending_a_login_names_its_tools_and_their_posts_show_as_lost(site, admin
 
     source = {"connector": "script", "connector_name": "hourly"}
     headers = {"X-Canopsis-Authkey": "of the leaver"}
-    assert site.web.call("POST", "/api/v1/events", None, check("vault", 2) | source, headers=headers).status == 401
+    # A web server accepts the key for up to three more seconds.
+    failure = check("vault", 2) | source
+    eventually(lambda: site.web.call("POST", "/api/v1/events", None, failure, headers=headers).status == 401)
+    site.send(check("vault", 0) | source)
     assert until(lambda: site.alarms("&component=hourly"), 60)
     admin.open("screen=sources")
     card = page.locator("details", has_text="script/hourly")
