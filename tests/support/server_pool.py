@@ -60,12 +60,16 @@ class ServerPool:
     @cached_property
     def private_rabbitmq(self) -> RabbitMQ:
         """A broker of this process alone. A test that stops it starts it again."""
-        return self._cleanup.enter_context(RabbitMQ(self._folder / f"rabbitmq-{PROCESS}").running())
+        return self._run_private(RabbitMQ(self._folder / f"rabbitmq-{PROCESS}"))
 
     @cached_property
     def private_mongodb(self) -> MongoDB:
         """A database server of this process alone. A test that stops it starts it again."""
-        server = MongoDB(self._folder / f"mongodb-{PROCESS}", parameters=_MONGODB_PARAMETERS)
+        return self._run_private(MongoDB(self._folder / f"mongodb-{PROCESS}", parameters=_MONGODB_PARAMETERS))
+
+    def _run_private(self, server):
+        server.keep_data_in_memory()
+        self._cleanup.callback(server.remove_data)
         return self._cleanup.enter_context(server.running())
 
     @cached_property
@@ -90,9 +94,11 @@ def shared(server: Server) -> Iterator[Server]:
         with _locked(server.folder / "state.lock"):
             if not state_file.exists():
                 try:
+                    server.keep_data_in_memory()
                     server.start()
                 except BaseException:
                     server.kill()
+                    server.remove_data()
                     raise
                 state_file.write_text(json.dumps({"leader": server.leader, **server.ports()}))
             server = replace(server, **json.loads(state_file.read_text()))

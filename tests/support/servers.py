@@ -12,6 +12,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -157,6 +158,10 @@ def eventually(probe: Callable[[], object], timeout: float = 60.0):
     assert answer, f"{probe} returned {failed or answer!r} for {timeout} s"
 
 
+_RAM_DISK = Path("/dev/shm")  # noqa: S108 - mkdtemp makes a private folder in it
+_MIN_RAM_DISK_BYTES = 7 << 30
+
+
 @dataclass
 class Server:
     """A test server. ``folder`` holds its data, and ``process`` is set while it runs."""
@@ -177,7 +182,14 @@ class Server:
 
     def remove_data(self):
         """Delete the data of a stopped server, and keep its logs."""
-        shutil.rmtree(self.folder / "data", ignore_errors=True)
+        shutil.rmtree((self.folder / "data").resolve(), ignore_errors=True)
+
+    def keep_data_in_memory(self):
+        """Put the data on a RAM disk, if there is a large one. Writes to MongoDB are three times as fast there."""
+        if _RAM_DISK.is_dir() and shutil.disk_usage(_RAM_DISK).free >= _MIN_RAM_DISK_BYTES:
+            self.folder.mkdir(parents=True, exist_ok=True)
+            (self.folder / "data").unlink(missing_ok=True)
+            (self.folder / "data").symlink_to(tempfile.mkdtemp(prefix="canopsis-tests-", dir=_RAM_DISK))
 
     def _assert_private(self):
         assert not self.is_shared, f'other tests use this server: mark the test own_server("{self.folder.name}")'
