@@ -15,6 +15,7 @@ def site(tmp_path_factory, server_pool):
         yield started
 
 
+@pytest.mark.long
 def test_an_interrupted_demo_starts_again_and_a_failed_one_is_removed(site, canopsis, monkeypatch):
     monkeypatch.setattr(demo, "add_metrics", Mock(side_effect=[KeyboardInterrupt, StoreError("MongoDB timed out")]))
     assert canopsis("demo")[0] == 130

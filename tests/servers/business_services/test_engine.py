@@ -281,10 +281,11 @@ def random_change(shop, chance):
         shop.save("business-service", "web", **WEB | {"needs": chance.choice(["any", 2, "all"])})
 
 
-def test_after_fifty_kills_the_states_equal_an_evaluation_from_scratch(shop, monkeypatch):
+@pytest.mark.parametrize(("kills", "min_states"), [(12, 4), pytest.param(50, 8, marks=pytest.mark.long)])
+def test_after_many_kills_the_states_equal_an_evaluation_from_scratch(shop, monkeypatch, kills, min_states):
     monkeypatch.setattr(tracker, "ENTITIES_PER_RUN", 6)
     chance, seen = random.Random(49), set()
-    for _ in range(50):
+    for _ in range(kills):
         for is_killed in (False, True):
             for _ in range(chance.randint(1, 3)):
                 random_change(shop, chance)
@@ -303,4 +304,4 @@ def test_after_fifty_kills_the_states_equal_an_evaluation_from_scratch(shop, mon
                 assert interval_key(history.last_transitions(shop.db)[name].status) == interval_key(node.status)
                 assert health.maintenance or (alarm["state"] if alarm else 0) == health.state
                 seen.add(health.status)
-    assert len(seen) >= 8, "the generated history must reach many different states"
+    assert len(seen) >= min_states, "the generated history must reach many different states"

@@ -72,7 +72,7 @@ def play(shop, checks, stops):
 
 @pytest.mark.parametrize(
     "seed",
-    [0, 1, *(pytest.param(n, marks=pytest.mark.long) for n in range(2, 20))],
+    [0, *(pytest.param(n, marks=pytest.mark.long) for n in range(1, 20))],
 )
 def test_the_sla_agrees_with_the_true_timeline(shop, seed):
     shop.save("business-service", "pay", members=[{"entity": DATABASE}])
