@@ -51,10 +51,9 @@ def replace_everywhere(call: Call, kind: str, old: str, new: str) -> list[Use]:
         if stored is None:
             detail = f"The {crud.thing.noun} {existing['id']} has just changed. Retry to replace the rest."
             raise RequestError(409, detail)
-        call.changes["before"].append(existing)
-        call.changes["after"].append(stored)
+        replacement.record(existing, stored)
     for login in logins:
-        call.ask(users.change, login, replacement.in_user)
+        replacement.in_user(login)
     for use in uses:
         if use.kind == absences.KIND.name:
             replacement.in_absence(use.id)
@@ -84,13 +83,24 @@ class _Replacement:
             _require_unscoped(self.call, "users:update")
             self.call.site.roles.require_rights_of_user(self.call.identity, Identity(self.new, (self.new,), "session"))
 
-    def in_user(self, user: users.User | None) -> users.User | None:
-        return user and msgspec.convert(self._rewrite(holders.USER, msgspec.to_builtins(user)), users.User)
+    def record(self, before: Document, after: Document | None) -> None:
+        """Add a changed item to the request's entry in the audit trail."""
+        self.call.changes["before"].append(before)
+        self.call.changes["after"].append(after)
+
+    def in_user(self, login: str) -> None:
+        def replace_role(user: users.User | None) -> users.User | None:
+            return user and msgspec.convert(self._rewrite(holders.USER, msgspec.to_builtins(user)), users.User)
+
+        before = self.call.ask(users.get, login)
+        self.call.ask(users.change, login, replace_role)
+        if before and (after := replace_role(before)):
+            self.record({"id": login, "roles": before.roles}, {"id": login, "roles": after.roles})
 
     def in_absence(self, absence_id: str) -> None:
         if stored := self.call.ask(ABSENCES.get, absence_id):
             changed = parse(absences.Absence, self._rewrite(absences.KIND.name, rules.without_metadata(stored)))
-            self.call.ask(ABSENCES.put, changed, self.call.user, None)
+            self.record(stored, self.call.ask(ABSENCES.put, changed, self.call.user, None))
 
     def on_alarms(self) -> None:
         """Hand over the hosts, and the labels that incoming alerts will go on carrying."""

@@ -47,3 +47,6 @@ def test_a_replacement_role_goes_to_the_users_and_views_of_the_old_one(company):
     company.require("DELETE", "/roles/r-guest")
     assert [(use["kind"], use["name"]) for use in uses] == [("user", "guest"), ("view", "Wall")]
     assert company.get("/users/guest")["roles"] == company.get("/views/wall")["start"] == ["reader"]
+    [entry] = [entry for entry in company.require("GET", "/audit") if entry["path"].endswith("/references")]
+    assert {"id": "guest", "roles": ["r-guest"]} in entry["before"]
+    assert {"id": "guest", "roles": ["reader"]} in entry["after"]
