@@ -146,6 +146,7 @@ def take_leave(program, name):
     colleague = f"{name}-colleague"
     program.call("PUT", f"contacts/{colleague}", {"to": [name]})
     program.call("POST", "absences", future_day(20) | {"contact": name, "replacement": colleague})
+    program.call("POST", f"rotas/{name}/overrides", future_day(25) | {"contact": colleague})
     program.first(f"contacts/{colleague}/references")
     program.call("PUT", f"contacts/{colleague}/references", {"replacement": f"{name}-lead"})
 
