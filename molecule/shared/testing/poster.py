@@ -33,12 +33,9 @@ SENDERS = 100
 def batch(run: str, number: int, size: int) -> list[dict[str, object]]:
     """Return events of ``size`` resources. A tenth of them has another state than in the batch before."""
     fixed = {"connector": run, "connector_name": "poster", "event_type": "check", "source_type": "resource"}
-    # Without its own time, a retry would count as a new failure if its alarm was resolved in the meantime.
-    now = time.time()
     return [
         {
             **fixed,
-            "timestamp": now,
             "component": run,
             "resource": f"r{i}",
             "state": (number + i) // 10 % 2 * 2,
