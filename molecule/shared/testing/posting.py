@@ -56,11 +56,11 @@ class Posting:
     def _count(self, host: Any) -> int:
         """Count page by page, because the API stops after a second.
 
-        The site's resolve events have this connector too.
+        The site's resolve events have this connector too, and so have the checks of the source's own alarm.
         """
         count, after = 0, ""
         while True:
-            page = ask(host, f"events?connector={self.run}&event_type=check&limit=0{after}")
+            page = ask(host, f"events?connector={self.run}&component={self.run}&event_type=check&limit=0{after}")
             count += page["total"]
             if not page.get("next"):
                 return count
