@@ -38,13 +38,13 @@ def site(store):
     return Site(store)
 
 
-def test_the_event_store_begins_and_ends_a_shortage_by_the_real_free_space(store, tmp_path):
+def test_the_event_store_begins_and_ends_a_shortage_by_the_real_free_space(store, mongodb):
     def measure(reserve_mb):
         engine, ctx = registry()["eventstore"].engine({"disk_reserve_mb": reserve_mb}, 1), StoreContext(store)
         write.apply(store, engine.beat(ctx.now, ctx).write)
         return disk_reserve.ongoing(store)
 
-    free_mb = shutil.disk_usage(tmp_path).free // MB
+    free_mb = shutil.disk_usage(mongodb.folder / "data").free // MB
     assert measure(2 * free_mb).free_mb == pytest.approx(free_mb, abs=2000)
     assert measure(100) is None
 
