@@ -16,7 +16,6 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.parameters import moment, text
-from canopsis.core.references.fields import Login
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, window
@@ -44,7 +43,8 @@ class AuditEntry(msgspec.Struct, kw_only=True):
 
     id: str = msgspec.field(name="_id")
     at: datetime
-    user: Login
+    # Not a ``Login``, which screens show by name: names can change, and two people can share one.
+    user: str
     via: str = ""
     address: str = ""
     right: str
