@@ -32,6 +32,9 @@ class InactiveContact(msgspec.Struct, frozen=True):
 
 _ANY_TEAM = Dependent("alarm", "team")
 
+_KINDS_IN_ORDER = ("rota", "team", "contact", "notification-rule", "notification-settings")
+"""The order in which a warning lists the dependents."""
+
 
 def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], now: float) -> tuple[Dependent, ...]:
     """Return the rotas, teams, rules and other objects that notify a contact, with direct references first."""
@@ -48,8 +51,8 @@ def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], n
 
 def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[tuple[Dependent, set[Dependent]]]:
     """Yield each enabled item, with the items to which it passes a page."""
-    for kind, items in by_kind.items():
-        for item in items.values():
+    for kind in _KINDS_IN_ORDER:
+        for item in by_kind[kind].values():
             document = msgspec.to_builtins(item)
             if not document.get("enabled", True):
                 continue

@@ -27,5 +27,4 @@ def test_dependents_of_a_contact_include_indirect_references():
         for kind, items in SITE.items()
     }
     dependent_ids = [dependent.id for dependent in find_dependents("ann", by_kind, NOW)]
-    direct, indirect = set(dependent_ids[:2]), set(dependent_ids[2:])
-    assert (direct, indirect) == ({"ops", "desk"}, {"network", "second-step", "default", "by-team"})
+    assert dependent_ids == ["ops", "desk", "network", "second-step", "default", "by-team"]
