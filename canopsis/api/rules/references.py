@@ -32,7 +32,7 @@ _PATHS = {HOSTS: "entities", ALERTS: "alarms"}
 
 
 def check_item(kind: ConfigKind[Any], call: Call, sent: ConfigObject | None, stored: Document | None) -> None:
-    """Raise InputError if saving an item would create a cycle or an ambiguous name, or a deleted one is in use."""
+    """Raise InputError if a save would create a cycle or an ambiguous name, or if an item to delete is in use."""
     if sent is None:
         if stored is not None:
             _check_unused(call, kind.name, stored)

@@ -100,7 +100,7 @@ def _choose_turn(rota: Rota, turns: Sequence[Shift], now: float) -> Shift:
     if len(staffed) == 1 or not isinstance(rota, RotaWithAbsences):
         return staffed[0]
 
-    # A stand-in of last resort is absent too, so anybody in a lower layer is preferred.
+    # Prefer somebody who is present, even in a lower layer, to somebody who is paged despite their absence.
     present = (turn for turn in staffed if rota.list_present(turn.contacts, now))
     with_last_resort = (turn for turn in staffed if rota.without_absent(turn.contacts, now))
     return next(chain(present, with_last_resort), staffed[0])

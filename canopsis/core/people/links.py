@@ -131,7 +131,7 @@ class _PairFinder:
         mail = login.mail.casefold()
         has_other_address = any(address.casefold() != mail for address in contact.addresses().values())
         is_shared = len(self._list_logins_with_mail(contact)) > 1 or len(self._contacts_by_mail[mail]) > 1
-        # Only one reason is shown, so those that warn of a consequence of linking come first.
+        # Only the first doubt that applies is shown, so list those first that warn of what linking would change.
         doubts: dict[Doubt, bool] = {
             "disabled": not login.enabled,
             "other-address": not has_mail(contact, mail),

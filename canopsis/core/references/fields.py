@@ -69,4 +69,4 @@ PersonId = Annotated[str, refers_to(PERSON)]
 Recipient = Annotated[str, refers_to(RECIPIENT)]
 
 Login = Annotated[str, Meta(extra_json_schema={SCHEMA_KEY: "login"})]
-"""A login gets a picker and is shown by its name. It is not checked: one from LDAP or OIDC exists only once used."""
+"""A user name, which forms offer in a list. It need not exist: LDAP and OIDC users are created at first login."""

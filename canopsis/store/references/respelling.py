@@ -112,7 +112,7 @@ def resolve_edits(db: Store, edits: Sequence[Edit]) -> list[Edit]:
 
 def move_entities(db: Store, fact: str, texts: Sequence[str], new: str) -> None:
     """Give a new team or owner to the entities that have one of ``texts``. Raises StoreError."""
-    # The pins and the origin of the value stay, because nobody has edited these entities.
+    # Keep the record of who set the value, so that imports may still overwrite the same fields as before.
     with store_errors("writing entities"):
         while ids := [
             row["_id"] for row in db[entities.COLLECTION].find({fact: {"$in": texts}}, [], limit=_BATCH_SIZE)
