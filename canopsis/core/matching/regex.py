@@ -1,6 +1,7 @@
 """Regular expressions written by users. RE2 matches them in linear time."""
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any
 
 import re2
@@ -40,6 +41,9 @@ class Regex:
 
     def found_in(self, value: str) -> bool:
         """Return whether the expression matches anywhere in ``value``."""
+        return _search_cached(self, value) if len(value) <= _MAX_CACHED_LENGTH else self._is_found(value)
+
+    def _is_found(self, value: str) -> bool:
         # Webhook payloads are matched before validation, and RE2 cannot encode their invalid bytes.
         return self._search(replace_surrogates(value)) is not None
 
@@ -47,6 +51,12 @@ class Regex:
         """Return the named groups of the first match, omitting unmatched groups. Return None if there is no match."""
         match = self._search(replace_surrogates(value))
         return None if match is None else {name: text for name, text in match.groupdict().items() if text is not None}
+
+
+_MAX_CACHED_LENGTH = 200
+
+_search_cached = lru_cache(maxsize=30_000)(Regex._is_found)
+"""The same labels and names are tested again and again, and a call of RE2 costs many times as much as a lookup."""
 
 
 def compile(text: object, path: str, options: object = "") -> Regex:
