@@ -139,12 +139,15 @@ def filter_owners(owners: tuple[str, ...], rule: CompiledRule, directory: Direct
 def find_problems(member: Member, group: Group) -> Iterator[Problem]:
     """Yield an alarm's problems, including those that have ended lately."""
     timelines = member.alarm.timelines
-    has_teams = any(timeline.team for timeline in timelines)
+    by_problem: dict[tuple[int, str, float], list[Timeline]] = {}
+    for timeline in timelines if any(timeline.team for timeline in timelines) else ():
+        by_problem.setdefault((timeline.alert, timeline.rule, timeline.ends_at), []).append(timeline)
     for timeline in timelines:
         rule = group.rules.get(timeline.rule)
         if rule is None or rule.act.mode is Mode.FORWARDING:
             continue
-        if has_teams and not _is_responsible(timeline, timelines, rule, group.directory):
+        twins = by_problem.get((timeline.alert, timeline.rule, timeline.ends_at))
+        if twins and not _is_responsible(timeline, twins, rule, group.directory):
             continue
         problem = Problem(
             member, timeline, rule, rule.id, filter_owners(timeline.owners[-1], rule.act, group.directory)
@@ -165,13 +168,8 @@ def find_problems(member: Member, group: Group) -> Iterator[Problem]:
         yield problem
 
 
-def _is_responsible(timeline: Timeline, timelines: list[Timeline], rule: ActiveRule, directory: Directory) -> bool:
+def _is_responsible(timeline: Timeline, twins: list[Timeline], rule: ActiveRule, directory: Directory) -> bool:
     """Whether a rule pages for this team, if it also matches the alert with another: its own, or that of its entity."""
-    twins = (
-        other
-        for other in timelines
-        if (other.alert, other.rule, other.ends_at) == (timeline.alert, timeline.rule, timeline.ends_at)
-    )
     other = next((twin for twin in twins if bool(twin.team) != bool(timeline.team)), None)
     if other is None:
         return True
