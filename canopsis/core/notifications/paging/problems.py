@@ -241,7 +241,7 @@ def _choose_subject(problem: Problem, stays: list[Stay], group: Group) -> None:
     # The followers that outlast their cause share their messages, and so do their own followers.
     head = problem.cause or member
     outlasted = _find_outlasted(head, problem.rule.act.after)
-    problem.subject = head.phase.similar or (f"after {outlasted.history.id}" if outlasted else head.history.id)
+    problem.subject = f"after {outlasted.history.id}" if outlasted else head.phase.similar or head.history.id
 
 
 def _find_outlasted(member: Member, after: float) -> Member | None:
