@@ -255,10 +255,12 @@ class _PageBuilder:
 
     def _explain_first_page(self, context: MessageContext) -> MessageContext:
         """Say why a problem is paged again from the start, if it has been paged before."""
-        problem = self._new[0]
+        problem = next((new for new in self._new if self.about in (new.member, new.cause)), self._new[0])
         if problem.former_cause is not None:
             return structs.replace(context, occasion="left_group", former_cause=problem.former_cause.alarm.entity_id)
-        earlier = self._group.log.pages_about(self.about.history.id)
+        # In a group of similar alerts, the earlier page may have been about another member.
+        log = self._group.log
+        earlier = [*log.pages_about(self.about.history.id), *log.pages_mentioning(problem.member.alarm.entity_id)]
         if not any(page.is_delivered and page.entry.destination == self._destination.name for page in earlier):
             return context
         if self.about not in (problem.member, problem.cause):
