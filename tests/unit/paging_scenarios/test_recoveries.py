@@ -71,3 +71,39 @@ def test_a_cause_that_is_briefly_ok_when_its_reminder_is_due_sends_only_one():
         **SITE | {"rules": (Rule("page", to=("rota:ops",), repeat=1800),), "resolve_delay": 900},
     )
     assert len(list_pages(observations)) == 2
+
+
+def test_followers_that_remain_share_one_page_even_if_they_form_several_groups_of_similar_alerts():
+    services = [f"{host}/{name}" for host in ("db1", "web1") for name in ("disk", "http")]
+    observations = assert_guarantee_holds(
+        Report(at("10:00:00"), "sw1", CRITICAL),
+        *(Report(at("10:00:01"), name, CRITICAL) for name in ("db1", "web1", *services)),
+        *(Report(at("10:10:00"), name, OK) for name in ("sw1", "db1", "web1")),
+        *(Report(at("10:40:00"), service, OK) for service in services),
+        groups_bursts=True,
+        **SITE | {"hosts": (Host("db1", parent="sw1"), Host("web1", parent="sw1"))},
+    )
+    assert len(list_pages(observations)) == 2
+
+
+def test_a_group_of_similar_alerts_that_returns_is_announced_as_back():
+    observations = assert_guarantee_holds(
+        *(Report(at("10:00:00") + number / 10, pod, CRITICAL) for number, pod in enumerate(PODS)),
+        *(Report(at("10:05:00"), pod, OK) for pod in PODS),
+        *(Report(at("10:06:30"), pod, CRITICAL if pod == PODS[-1] else WARNING) for pod in PODS),
+        *(Report(at("10:20:00"), pod, OK) for pod in PODS),
+        groups_bursts=True,
+        **SITE,
+    )
+    _, second = (message for message in observations.messages if message.is_page)
+    assert "back" in second.subject
+
+
+@pytest.mark.parametrize(("resolve_delay", "expected"), [(None, ["resolve"]), (900, ["statedec", "resolve"])])
+def test_a_recovery_is_one_message_unless_the_resolution_is_far_off(resolve_delay, expected):
+    observations = assert_guarantee_holds(
+        Report(at("10:00:00"), "db1", CRITICAL),
+        Report(at("10:10:00"), "db1", OK),
+        **SITE | {"resolve_delay": resolve_delay},
+    )
+    assert [message.happened[0] for message in observations.messages[1:]] == expected

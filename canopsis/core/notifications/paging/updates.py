@@ -17,9 +17,17 @@ from canopsis.core.notifications.paging.manual_pages import claim_name, list_req
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm
 from canopsis.core.notifications.paging.problems import Problem, filter_owners
 from canopsis.core.notifications.recipients.directory import Destination, Directory, is_ladder
-from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, CompiledRule, Mode
+from canopsis.core.notifications.rule import BY_HAND, DEFAULT_ON, DEFAULT_RULE, CompiledRule, Mode
 from canopsis.core.people.links import find_contacts_of
 from canopsis.core.status import WEIGHTS
+
+RESOLUTION_WAIT = 90.0
+"""By default, an OK is reported only if its alarm is still open after this many seconds.
+
+Most alarms are resolved a minute after their recovery, and that one message is enough.
+"""
+
+_DEFAULT_WORDS = frozenset(DEFAULT_ON)
 
 _TAKING_OVER = ("ack", "snooze")
 """The actions that show that somebody is handling an alarm."""
@@ -261,6 +269,9 @@ class Updater:
                 return False  # Its followers get time to recover too.
             if member.phase.similar and RESOLVED in rule.on:
                 return False  # One resolution follows for all the similar alerts that a page has named.
+            recovered_at = max((alert.spans[-1].at for alert in member.history.alerts), default=0.0)
+            if set(rule.rule.on) == _DEFAULT_WORDS and not self._group.has_passed(recovered_at + RESOLUTION_WAIT):
+                return False
             routes = (route for alert in member.history.alerts for route in alert.spans[-1].routes)
             return rule_id == BY_HAND or any(rule_id in route.rules for route in routes)
         if rule_id == BY_HAND:
