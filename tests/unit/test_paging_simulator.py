@@ -63,6 +63,7 @@ REGRESSIONS = {
     "an alert from a slow clock is grouped under its host": 101015669,
     "the end of a state set by hand does not end a snooze": 101011920,
     "an acknowledgement ends with its problem while the state is set by hand": 700002374,
+    "an acknowledgement from a page about a snoozed cause ends with that cause": 800002899,
 }
 
 

@@ -74,8 +74,8 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     if not is_named and about not in (problem.member, problem.cause):
         return False
     # A page also lists the alerts that a person had already snoozed. A shorter snooze must not replace theirs.
-    mute, was_for_it = problem.mute, is_named and bool(named[problem.alert_id].claims)
-    if mute is not None and mute.reason == "snoozed" and mute.at < page.at and is_named and not was_for_it:
+    was_for_others = is_named and not named[problem.alert_id].claims and any(other.claims for other in named.values())
+    if was_for_others and problem.mute is not None and problem.mute.reason == "snoozed" and problem.mute.at < page.at:
         return False
     # One page can serve several rules, also one that fell due a moment after it was sent.
     pages = (
