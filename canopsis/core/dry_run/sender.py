@@ -141,5 +141,4 @@ class SimulatedSender:
 
 
 def _build_holds(now: float) -> Holds:
-    # The simulated worker ends each mute on time, so the sender needs no margin for it.
-    return Holds(settled_until=now - SETTLING_TIME, mute_margin=0.0)
+    return Holds(settled_until=now - SETTLING_TIME)

@@ -174,6 +174,15 @@ def test_an_acknowledgement_is_reported_and_ends_after_the_timeout_of_the_rule()
     assert messages(result) == ["5 opened chat", "60 ack pager", "660 reminder chat"]
 
 
+def test_an_alert_that_gets_worse_does_not_wait_for_the_snooze_of_a_similar_one():
+    similar = {"grouping-rule": [{"id": "same", "by": "field", "same": ["resource"]} | ANY]}
+    web, db = ({"component": host, "resource": "disk"} for host in ("web", "db"))
+    events = [check(0, state=1, **web), check(1, state=1, **db), check(41, **db)]
+    snooze = SampleAction(action="snooze", after=20, duration=30)
+    result = run(CHAT | {"after": 30}, others=similar, events=events, actions=[snooze])
+    assert messages(result)[0] == "41 opened chat"
+
+
 def test_a_recovery_is_reported_when_the_alarm_is_resolved():
     result = run(CHAT | {"pattern": {"state": 2}, "on": ["opened", "resolve"]}, events=[check(), check(100, state=0)])
     assert messages(result) == ["5 opened chat", "160 resolve chat"]
