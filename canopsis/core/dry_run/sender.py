@@ -43,6 +43,8 @@ class _MemoryRecords:
     def release(self, entry_id: str) -> None:
         if history_id := self._history_ids.pop(entry_id, ""):
             del self._log[history_id][entry_id]
+            if not self._log[history_id]:
+                del self._log[history_id]
 
     def read_state(self, resolved_since: float) -> StoredState:
         current = (alarm for alarm in self._alarms.values() if (alarm.resolved or inf) >= resolved_since)
@@ -80,7 +82,7 @@ class SimulatedSender:
 
     def note_update(self, update: AlarmUpdate, now: float) -> None:
         """Mark an alarm for the next round, and queue the messages of the rules that have a notifier."""
-        event, alarm, published = update
+        event, alarm, published = update.event, update.alarm, update.published
         self._pager.note_changes(self._records.read_histories([alarm.id]))
         rules = self._configuration.rules
         if published is None or not is_relevant(event, published, rules):
@@ -113,6 +115,17 @@ class SimulatedSender:
                     yield SentMessage(message.entry, self._build_snapshot(message))
             if not result.messages and not self._pager.has_work:
                 return
+
+    def finish(self, alarm_ids: Collection[str], now: float) -> list[SentMessage]:
+        """Evaluate resolved alarms as a sweep would, so that the pager drops those that need no further message."""
+        self._pager.tracker.wake(alarm_ids)
+        messages = list(self.send_due(now))
+        for alarm_id in alarm_ids:
+            self._notified_by.pop(alarm_id, None)
+        return messages
+
+    def is_tracking(self, alarm_id: str) -> bool:
+        return alarm_id in self._pager.tracker.alarms
 
     def decide_all(self, now: float) -> Decision:
         """Return the state of every problem, to explain it. Call it after ``send_due``."""

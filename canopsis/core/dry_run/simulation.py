@@ -8,6 +8,7 @@ from msgspec import structs, to_builtins
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
+from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.dry_run.configuration import SiteConfiguration
 from canopsis.core.dry_run.grouping import SimulatedGrouping
@@ -18,7 +19,39 @@ from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.lifecycle.timers import internal_event, wake_events
 from canopsis.core.maintenance.maintenance_window import window_subjects
+from canopsis.core.notifications.paging.rounds import SETTLING_TIME
 from canopsis.core.subject import names_of
+
+_RESOLVED_KEPT = SETTLING_TIME + RECOVERY_TIME + 1
+"""Seconds after which the sender has usually finished with a resolved alarm."""
+
+
+class _Timers:
+    """One time for each alarm. A new time replaces the previous one."""
+
+    def __init__(self) -> None:
+        self._times: dict[str, float] = {}
+        self._heap: list[tuple[float, str]] = []
+
+    @property
+    def next_at(self) -> float:
+        while self._heap and self._times.get(self._heap[0][1]) != self._heap[0][0]:
+            heapq.heappop(self._heap)
+        return self._heap[0][0] if self._heap else inf
+
+    def put(self, alarm_id: str, at: float | None) -> None:
+        if at is None:
+            self._times.pop(alarm_id, None)
+        elif self._times.get(alarm_id) != at:
+            self._times[alarm_id] = at
+            heapq.heappush(self._heap, (at, alarm_id))
+
+    def take_due(self, now: float) -> list[str]:
+        due = []
+        while self.next_at <= now:
+            due.append(heapq.heappop(self._heap)[1])
+            del self._times[due[-1]]
+        return due
 
 
 class Simulation:
@@ -26,6 +59,9 @@ class Simulation:
 
     For each moment, in ascending order, call ``advance``, pass in the events of that moment, and call ``settle``.
     The moments must include every ``next_due_at``.
+
+    Attributes:
+        changed_ids: The alarms whose change was published since the caller last cleared this.
     """
 
     def __init__(self, configuration: SiteConfiguration, read_entity: ReadEntity, start: float) -> None:
@@ -34,27 +70,30 @@ class Simulation:
         self.sender = SimulatedSender(configuration, self.worker)
         self._grouping = SimulatedGrouping(configuration.grouping, self.worker)
         self._configuration = configuration
-        self._timers: list[tuple[float, str]] = []
+        self.changed_ids: dict[str, None] = {}
+        self._timers = _Timers()
+        self._resolved = _Timers()
+        """For each resolved alarm, when to see whether the sender has finished with it."""
         self._adopted: set[str] = set()
-        self._window_changes: dict[str, float] = {}
+        self._window_changes = _Timers()
         """For each open alarm that a window can cover, when one of those windows next begins or ends."""
 
     @property
     def next_timer_at(self) -> float:
         """The time of the next alarm timer, such as the end of a snooze."""
-        return min(self._timers[0][0] if self._timers else inf, self._grouping.next_due_at)
+        return min(self._timers.next_at, self._grouping.next_due_at)
 
     @property
     def next_due_at(self) -> float:
-        return min(self.next_timer_at, self.sender.next_due_at, *self._window_changes.values())
+        return min(self.next_timer_at, self.sender.next_due_at, self._window_changes.next_at)
 
     def adopt(self, alarms: Iterable[Alarm]) -> None:
         """Add open alarms with their paging histories. They keep their groups, whose other alarms may be missing."""
         for alarm in alarms:
             self._adopted.add(alarm.id)
             self.worker.store(alarm)
-            self._set_timers(alarm)
-            self._window_changes[alarm.id] = self.now
+            self._set_timer(alarm)
+            self._window_changes.put(alarm.id, self.now)
         self.advance(self.now)
         for alarm in self.worker.list_open():
             # A rule with a notifier reports only changes, so it gets the opening of the alarm again.
@@ -68,16 +107,13 @@ class Simulation:
     def advance(self, now: float) -> None:
         """Move the clock, and apply the timers and the maintenance windows that are due."""
         self.now = now
-        due = []
-        while self._timers and self._timers[0][0] <= now:
-            due.append(heapq.heappop(self._timers)[1])
-        for alarm_id in dict.fromkeys(due):
+        for alarm_id in self._timers.take_due(now):
             alarm = self.worker.alarms[alarm_id]
             if alarm.open and alarm.wake_at is not None and alarm.wake_at <= now:
                 for event in wake_events(alarm, self._configuration.lifecycle, now):
                     event.entity_id = alarm.entity_id
                     self.apply(event)
-        for alarm in [self.worker.alarms[alarm_id] for alarm_id, at in self._window_changes.items() if at <= now]:
+        for alarm in [self.worker.alarms[alarm_id] for alarm_id in self._window_changes.take_due(now)]:
             self._watch_windows(alarm)
             event = internal_event(Wake, names_of(alarm), now)
             event.entity_id = alarm.entity_id
@@ -85,7 +121,14 @@ class Simulation:
 
     def receive(self, event: Event) -> None:
         """Process an event from a source."""
+        self._grouping.note_event(event)
         for update in self.worker.receive(event, self.now):
+            self._note_update(update)
+
+    def receive_logged(self, event: Event) -> None:
+        """Process an event from the history of a site."""
+        self._grouping.note_event(event)
+        if update := self.worker.receive_logged(event, self.now):
             self._note_update(update)
 
     def apply(self, event: Event) -> bool:
@@ -104,19 +147,36 @@ class Simulation:
                 has_changed |= self.apply(event)
         return list(self.sender.send_due(self.now))
 
+    def forget_finished(self) -> list[SentMessage]:
+        """Free the alarms that need no further message, and return any that are sent. Call it after ``settle``."""
+        if self.now < self._resolved.next_at:
+            return []
+        alarm_ids = self._resolved.take_due(self.now)
+        messages = self.sender.finish(alarm_ids, self.now)
+        for alarm_id in alarm_ids:
+            if self.sender.is_tracking(alarm_id):
+                self._resolved.put(alarm_id, self.now + _RESOLVED_KEPT)
+            else:
+                self.worker.forget(alarm_id)
+        return messages
+
     def _note_update(self, update: AlarmUpdate) -> None:
-        self._set_timers(update.alarm)
-        if update.alarm.id not in self._adopted:
-            self._grouping.note_change(update.alarm)
+        alarm = update.alarm
+        self._set_timer(alarm)
+        if update.published is not None:
+            self.changed_ids[alarm.id] = None
+            self._watch_windows(alarm)
+        if not alarm.open:
+            self._resolved.put(alarm.id, self.now + _RESOLVED_KEPT)
+        if alarm.id not in self._adopted:
+            self._grouping.note_update(update)
         self.sender.note_update(update, self.now)
 
-    def _set_timers(self, alarm: Alarm) -> None:
-        if alarm.wake_at is not None:
-            heapq.heappush(self._timers, (max(alarm.wake_at, self.now), alarm.id))
-        self._watch_windows(alarm)
+    def _set_timer(self, alarm: Alarm) -> None:
+        self._timers.put(alarm.id, None if alarm.wake_at is None else max(alarm.wake_at, self.now))
 
     def _watch_windows(self, alarm: Alarm) -> None:
-        self._window_changes.pop(alarm.id, None)
+        self._window_changes.put(alarm.id, None)
         windows = self._configuration.timing.windows
         if not windows.rules or not alarm.open:
             return
@@ -124,4 +184,4 @@ class Simulation:
         subjects = [subject for alert in alarm.alerts for subject in window_subjects(fields, alert)]
         periods = (window.schedule.next(self.now) for window in windows.matching_any(subjects or [fields]))
         if changes := [period.start if period.start > self.now else period.stop for period in periods if period]:
-            self._window_changes[alarm.id] = min(changes)
+            self._window_changes.put(alarm.id, min(changes))

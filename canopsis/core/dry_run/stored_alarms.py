@@ -59,8 +59,13 @@ def reset_history(alarm: Alarm, recorder: Recorder, moved_by: float) -> Alarm:
 
 
 def build_failures(alarm: Alarm, now: float) -> list[Check]:
-    """Return the checks that make an alarm which has ended fail again, in its worst state: one for each team."""
+    """Return the checks that make an alarm which has ended fail again, in its worst state."""
     state, output = worst_of(to_builtins(alarm))
+    return build_checks(alarm, state=state, output=output, now=now)
+
+
+def build_checks(alarm: Alarm, *, state: int, output: str, now: float) -> list[Check]:
+    """Return the checks that give an alarm a state, with the tags and labels that it has kept: one for each team."""
     labels = {name: value for name, value in labels_by_name(alarm.alert_labels or ()).items() if value}
     checks = []
     for team in alarm.alert_teams or [""]:

@@ -1,6 +1,6 @@
 """Filters events and applies them to alarms in memory, with the steps of a worker's engines."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -13,6 +13,7 @@ from canopsis.base.hashing import blake2b
 from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.steps import archive_old_steps
 from canopsis.core.decoding.names import resolve_names
 from canopsis.core.dry_run.configuration import SiteConfiguration
 from canopsis.core.entities import learning
@@ -21,7 +22,7 @@ from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Action, Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, host_of, inherit_from_host
-from canopsis.core.lifecycle.alert import alert_body, snapshot_alert
+from canopsis.core.lifecycle.alert import alert_body, find_paging_body
 from canopsis.core.lifecycle.circumstances import AlarmContext
 from canopsis.core.lifecycle.transitions import is_soft
 from canopsis.core.notifications.ack_timeout import find_ack_timeout
@@ -57,11 +58,17 @@ class IgnoredEvent(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class AlarmUpdate(NamedTuple):
-    """An alarm after an event. ``published`` is the message about the change, if a worker would publish one."""
+    """An alarm after an event.
+
+    Attributes:
+        published: The message about the change, if a worker would publish one.
+        fields: The names of the fields that have changed.
+    """
 
     event: Event
     alarm: Alarm
     published: dict[str, Any] | None
+    fields: frozenset[str] = frozenset()
 
 
 class SimulatedWorker:
@@ -70,7 +77,7 @@ class SimulatedWorker:
     Attributes:
         alarms: All alarms, by id.
         newest: The newest alarm of each entity, which may be resolved.
-        last_checks: The newest check of each entity.
+        host_checks: The newest check of each host, by entity id.
     """
 
     def __init__(self, configuration: SiteConfiguration, read_entity: ReadEntity) -> None:
@@ -82,25 +89,49 @@ class SimulatedWorker:
             outlived_problem=partial(has_outlived_problem, configuration.rules),
         )
         self._entities: dict[str, StoredEntity] = {}
+        self._past_facts: dict[str, KnownEntity] = {}
+        self._followers: dict[str, dict[str, None]] = {}
         self._last_ok: dict[str, float] = {}
         self._event_numbers = count()
         self.alarms: dict[str, Alarm] = {}
         self.newest: dict[str, Alarm] = {}
-        self.last_checks: dict[str, Check] = {}
+        self.host_checks: dict[str, Check] = {}
         self.ignored: list[IgnoredEvent] = []
 
     def list_open(self) -> list[Alarm]:
         return [alarm for alarm in self.newest.values() if alarm.open]
 
     def list_followers(self, cause_id: str) -> list[Alarm]:
-        return [alarm for alarm in self.list_open() if alarm.cause and alarm.cause.alarm_id == cause_id]
+        return [self.alarms[alarm_id] for alarm_id in self._followers.get(cause_id, ())]
+
+    def get_open_alarm(self, entity_id: str) -> Alarm | None:
+        newest = self.newest.get(entity_id)
+        return newest if newest is not None and newest.open else None
 
     def store(self, alarm: Alarm) -> None:
+        old_cause_id, cause_id = _get_open_cause_id(self.alarms.get(alarm.id)), _get_open_cause_id(alarm)
+        if old_cause_id and old_cause_id != cause_id:
+            del self._followers[old_cause_id][alarm.id]
+        if cause_id:
+            self._followers.setdefault(cause_id, {})[alarm.id] = None
         self.alarms[alarm.id] = self.newest[alarm.entity_id] = alarm
+
+    def forget(self, alarm_id: str) -> None:
+        """Free the memory of a resolved alarm that the sender has finished with."""
+        alarm = self.alarms.pop(alarm_id)
+        if not self._followers.get(alarm_id):
+            self._followers.pop(alarm_id, None)
+        next_alarm_needs_it = alarm.state or alarm.swings
+        if self.newest.get(alarm.entity_id) is alarm and not next_alarm_needs_it:
+            del self.newest[alarm.entity_id]
+
+    def set_past_facts(self, entity_id: str, facts: KnownEntity) -> None:
+        """Use the attributes that an entity had in the past, which include those of its host."""
+        self._past_facts[entity_id] = self._resolve_names(facts)
 
     def receive(self, event: Event, now: float) -> Iterator[AlarmUpdate]:
         """Process an event from a source: filter it, learn the attributes of its entity, and apply it."""
-        names = self._configuration.names
+        names, event.event_id = self._configuration.names, ""  # Invented events can repeat an id.
         resolve_names([event], names)
         if result := apply_filters(self._configuration.filters, event, now, self._get_facts(event.entity_id)):
             if result.dropped:
@@ -124,38 +155,71 @@ class SimulatedWorker:
         elif isinstance(event, Check) and not event.state:
             self._ignore(event, now, reason="ok", text="it is OK, and has no alarm to end")
 
+    def receive_logged(self, event: Event, now: float) -> AlarmUpdate | None:
+        """Process an event that a site has processed before. Only what the filters change is new to its entity."""
+        filters, names = self._configuration.filters, self._configuration.names
+        if filters.rules and (result := apply_filters(filters, event, now, self._get_facts(event.entity_id))):
+            if result.dropped:
+                return None
+            is_moved = result.event.entity_id != event.entity_id
+            known = {} if is_moved else event.extra
+            reported = {name: value for name, value in result.event.extra.items() if known.get(name) != value}
+            event = result.event
+            self._learn_past_facts(event.entity_id, reported)
+        if type(event) is Check and event.alert_team:
+            event = structs.replace(event, alert_team=names.resolve_team(event.alert_team))
+        if isinstance(event, Action) and event.alarm_id and (alarm := self.get_open_alarm(event.entity_id)):
+            # With other rules, another event may have opened the alarm, which then has another id.
+            event = structs.replace(event, alarm_id=alarm.id)
+        return self.apply(event, now)
+
     def apply(self, event: Event, now: float) -> AlarmUpdate | None:
         """Apply an event that needs no filtering. Return None if it changes nothing."""
-        entity_id = event.entity_id
-        event.event_id = blake2b(b"%d" % next(self._event_numbers), digest_size=16).hexdigest()
-        newest = self.newest.get(entity_id)
-        before, resolved = (newest, None) if newest and newest.open else (None, newest)
-        context = AlarmContext(self._timing, self._get_facts(entity_id), last_ok=self._last_ok.get(entity_id, 0.0))
-        if resolved is not None:
-            context = context._replace(
-                swings=resolved.swings,
-                unrecovered=resolved if resolved.state else None,
-                failure_clocks=resolved.failure_clocks or (),
-                ended_alerts=resolved.ended_alerts or (),
-            )
-        change = lifecycle.apply(event, before, self._configuration.lifecycle, now, newest=0.0, around=context)
-        if isinstance(event, Check):
-            self.last_checks[entity_id] = event
-            after = before if change is None else change.alarm
-            if not event.state and not (after and after.state):
-                self._last_ok[entity_id] = now
+        before, rules = self.get_open_alarm(event.entity_id), self._configuration.lifecycle
+        change = None
+        if before is not None or not lifecycle.can_skip_lifecycle(event, None, rules, now):
+            event.event_id = event.event_id or blake2b(b"%d" % next(self._event_numbers), digest_size=16).hexdigest()
+            change = lifecycle.apply(event, before, rules, now, newest=0.0, around=self._build_context(event.entity_id))
+        if type(event) is Check:
+            self._note_check(event, before if change is None else change.alarm, now)
         if change is None:
             return None
 
-        change.alarm.rev = 1 if before is None else before.rev + 1
-        is_published = change.steps or change.alerts or not change.fields <= lifecycle.UNPUBLISHED_FIELDS
-        published = alert_body(change, event) if is_published and change.kind != "seen" else None
-        if published or (before and before.similar_key != change.alarm.similar_key):
-            self._record_history(event, change, published=published or snapshot_alert(change.alarm), now=now)
-        self.store(change.alarm)
-        return AlarmUpdate(event, change.alarm, published)
+        alarm, published = change.alarm, None
+        if change.kind != "seen":
+            alarm.rev = 1 if before is None else before.rev + 1
+            published = alert_body(change, event) if lifecycle.is_published(change) else None
+            if body := find_paging_body(before, alarm, published):
+                self._record_history(event, change, published=body, now=now)
+            alarm, _ = archive_old_steps(alarm, len(change.steps), lambda _count: "")
+        self.store(alarm)
+        return AlarmUpdate(event, alarm, published, change.fields)
 
-    def _record_history(self, event: Event, change: Change, *, published: dict[str, Any], now: float) -> None:
+    def _build_context(self, entity_id: str) -> AlarmContext:
+        context = AlarmContext(self._timing, self._get_facts(entity_id), last_ok=self._last_ok.get(entity_id, 0.0))
+        resolved = self.newest.get(entity_id)
+        if resolved is None or resolved.open:
+            return context
+        return context._replace(
+            swings=resolved.swings,
+            unrecovered=resolved if resolved.state else None,
+            failure_clocks=resolved.failure_clocks or (),
+            ended_alerts=resolved.ended_alerts or (),
+        )
+
+    def _note_check(self, check: Check, alarm: Alarm | None, now: float) -> None:
+        if check.resource is None:
+            self.host_checks[check.entity_id] = check
+        if not check.state and not (alarm and alarm.state):
+            self._last_ok[check.entity_id] = min(check.timestamp, now)
+
+    def _learn_past_facts(self, entity_id: str, reported: Mapping[str, Any]) -> None:
+        if not learning.KEYS.isdisjoint(reported):
+            facts = self._get_facts(entity_id)
+            learned = learning.extract_fact_update(reported, facts, self._get_entity(entity_id).pinned)
+            self.set_past_facts(entity_id, learned.added_to(facts))
+
+    def _record_history(self, event: Event, change: Change, *, published: Mapping[str, Any], now: float) -> None:
         previous = self.newest.get(event.entity_id)
         history = self._configuration.recorder.record(
             event,
@@ -172,6 +236,8 @@ class SimulatedWorker:
         return find_ack_timeout(self._configuration.rules, event, alarm, followers=followers)
 
     def _get_facts(self, entity_id: str) -> KnownEntity:
+        if entity_id in self._past_facts:
+            return self._past_facts[entity_id]
         host_id = host_of(entity_id)
         own = self._get_entity(entity_id).facts
         return inherit_from_host(own, self._get_entity(host_id).facts) if host_id else own
@@ -179,12 +245,18 @@ class SimulatedWorker:
     def _get_entity(self, entity_id: str) -> StoredEntity:
         if entity_id not in self._entities:
             facts, pinned = self._read_entity(entity_id)
-            if facts.team or facts.owner:
-                names = self._configuration.names
-                team, owner = names.resolve_team(facts.team), names.resolve(PERSON, facts.owner)
-                facts = structs.replace(facts, team=team, owner=owner)
-            self._entities[entity_id] = StoredEntity(facts, pinned)
+            self._entities[entity_id] = StoredEntity(self._resolve_names(facts), pinned)
         return self._entities[entity_id]
+
+    def _resolve_names(self, facts: KnownEntity) -> KnownEntity:
+        if not facts.team and not facts.owner:
+            return facts
+        names = self._configuration.names
+        return structs.replace(facts, team=names.resolve_team(facts.team), owner=names.resolve(PERSON, facts.owner))
 
     def _ignore(self, event: Event, now: float, *, reason: str, text: str, detail: str = "") -> None:
         self.ignored.append(IgnoredEvent(now, entity_label(event.entity_id), reason, text, detail))
+
+
+def _get_open_cause_id(alarm: Alarm | None) -> str:
+    return alarm.cause.alarm_id if alarm is not None and alarm.open and alarm.cause else ""

@@ -6,6 +6,7 @@ Each alarm links to at most one other (see ``links.py``, then ``similar.py``). T
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
+from math import inf
 from typing import NamedTuple
 
 from msgspec import structs
@@ -102,6 +103,11 @@ class CauseGraph:
         """The failed parent hosts, by the id of each alarm that could be grouped under them."""
         self._alarms_per_failure: Counter[_ParentFailure] = Counter()
         self._ok_hosts: dict[str, float] = {}
+
+    @property
+    def next_deadline(self) -> float:
+        """When the followers of a cause that has recovered next stop waiting for their own recovery."""
+        return min(self._grace_deadlines.values(), default=inf)
 
     def put(self, node: AlarmNode, stored: GroupMembership = UNGROUPED) -> None:
         """Add or update an open alarm. Its stored group membership is used only if the alarm is new to the graph."""

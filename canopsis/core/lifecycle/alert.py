@@ -1,5 +1,6 @@
 """Builds the messages on the ``canopsis.alerts`` exchange, which announce each change of an alarm."""
 
+from collections.abc import Mapping
 from operator import attrgetter
 from typing import Any
 
@@ -65,6 +66,18 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     if change.kind == "repeat":
         body |= _values_set_by_steps(change)
     return body
+
+
+def find_paging_body(
+    before: Alarm | None, after: Alarm, published: Mapping[str, Any] | None
+) -> Mapping[str, Any] | None:
+    """Return the message from which a change is recorded in the paging history, or None if it does not matter there.
+
+    A change that is not published matters only if it moves the alarm to another group of similar alerts.
+    """
+    if published is None and before is not None and before.similar_key != after.similar_key:
+        return snapshot_alert(after)
+    return published
 
 
 def regroup_alert(opened: dict[str, Any]) -> tuple[str, dict[str, Any]]:

@@ -129,6 +129,11 @@ UNPUBLISHED_FIELDS = WAKE_AT | {
 """Bookkeeping fields of an alarm. A change to only these fields is not published."""
 
 
+def is_published(change: Change) -> bool:
+    """Return whether subscribers and notification rules get a message about a change."""
+    return bool(change.steps or change.alerts) or not change.fields <= UNPUBLISHED_FIELDS
+
+
 def outcome_of(event: Action, alarm: Alarm | None, change: Change | None) -> str:
     """Return the outcome of an operator's action on an alarm: ``applied``, or the reason why it had no effect."""
     if change is not None:

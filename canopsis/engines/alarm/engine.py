@@ -23,7 +23,7 @@ from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
-from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
+from canopsis.core.lifecycle import ACTING, apply, can_skip_lifecycle, is_published, outcome_of
 from canopsis.core.lifecycle.alert import alert_body, alert_routing_key, regroup_alert
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
@@ -351,8 +351,7 @@ class AlarmEngine(Engine):
         """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
         after = change.alarm
         if change.kind != "seen":
-            needs_alert = change.steps or change.alerts or not change.fields <= UNPUBLISHED_FIELDS
-            published = _publish_alert(change, event, work.effects) if needs_alert else None
+            published = _publish_alert(change, event, work.effects) if is_published(change) else None
             change = self._paging.record(event, change, before, published, windows=work.rules.windows, now=work.now)
             after = work.alarm_writes.add(before, change)
         return after if after.open else None

@@ -7,14 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from math import inf
 
-import msgspec
-
-from canopsis.core.event_types.regroup import SOURCE, GroupMembership, Regroup
+from canopsis.core.event_types.regroup import GroupMembership
 from canopsis.core.events.event import Event
 from canopsis.core.grouping import rule as grouping
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
-from canopsis.core.grouping.node import Rules, fields_read, node_of
-from canopsis.core.lifecycle.timers import internal_event
+from canopsis.core.grouping.node import Rules, node_of
+from canopsis.core.grouping.regroups import build_regroups, fields_needed, read_membership
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
 from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE
@@ -51,11 +49,6 @@ class _RegroupRetry:
     def is_overdue(self, now: float) -> bool:
         """Return whether the ``regroup`` event was sent at least ``pause`` seconds ago."""
         return -inf < self.at <= now - self.pause
-
-
-def fields_needed(rules: Rules) -> list[str]:
-    """Return the alarm fields that grouping needs with these rules."""
-    return ["cause", "followers", *fields_read(rules)]
 
 
 class AlarmGrouper:
@@ -138,7 +131,7 @@ class AlarmGrouper:
         for alarm in documents:
             item = f"grouping of alarm {alarm['_id']}"
             node = self._failed.attempt(item, node_of, alarm, self._rules)
-            stored = self._failed.attempt(item, _standing_of, alarm)
+            stored = self._failed.attempt(item, read_membership, alarm)
             if node is None or stored is None:
                 continue
             self._stored[alarm["_id"]] = stored
@@ -168,31 +161,10 @@ class AlarmGrouper:
             self._retries[name] = retry
 
     def _events(self, overdue: set[str], now: float) -> list[Event]:
-        """Return the due ``regroup`` events, each of which updates the group of one alarm.
-
-        Events for root causes come last. A root cause stores how many alarms are grouped under it, so those are updated
-        first. The followers of one cause stay together, because the sender reads a group in each round that touches it.
-        """
+        """Return the due ``regroup`` events, each of which updates the group of one alarm."""
         due = [name for name, retry in self._retries.items() if retry.at == -inf or name in overdue]
         for name in due:
             retry = self._retries[name]
             pause, membership = min(2 * retry.pause, MAX_PAUSE), self._causes.standing.get(name, UNGROUPED)
             self._retries[name] = _RegroupRetry(retry.since, at=now, pause=pause, sent=membership)
-        return [self._event(name, now) for name in sorted(due, key=self._sending_order)]
-
-    def _sending_order(self, name: str) -> tuple[bool, str]:
-        membership = self._causes.standing.get(name, UNGROUPED)
-        return membership.followers is not None, "" if membership.cause is None else membership.cause.alarm_id
-
-    def _event(self, name: str, now: float) -> Event:
-        node = self._causes.nodes[name]
-        event = internal_event(Regroup, SOURCE | {"component": node.component, "resource": node.resource}, now)
-        event.alarm_id, event.extra = name, msgspec.to_builtins(self._causes.standing.get(name, UNGROUPED))
-        return event
-
-
-def _standing_of(alarm: Document) -> GroupMembership:
-    cause, followers = alarm.get("cause"), alarm.get("followers")
-    if not cause and not followers:
-        return UNGROUPED
-    return msgspec.convert({"cause": cause and cause | {"since": 0.0}, "followers": followers}, GroupMembership)
+        return [*build_regroups(self._causes, due, now)]

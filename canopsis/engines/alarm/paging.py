@@ -10,7 +10,7 @@ from canopsis.core.alarms.change import Change, add_fields
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.alarms.paging_history import AlertHistory, PagingHistory
 from canopsis.core.events.event import Event
-from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import find_paging_body
 from canopsis.core.maintenance.maintenance_window import Windows
 from canopsis.core.notifications.outlived_problems import has_outlived_problem
 from canopsis.core.notifications.paging.recording import Recorder, can_continue, find_request
@@ -65,10 +65,9 @@ class PagingHistories:
     ) -> Change:
         """Return a change with the alarm's new history. ``published`` is the message about it, if there is one."""
         alarm, recorder = change.alarm, self._recorder
+        published = find_paging_body(before, alarm, published)
         if published is None:
-            if before is None or before.similar_key == alarm.similar_key:
-                return change
-            published = snapshot_alert(alarm)
+            return change
         if recorder is None or not (self._is_in_use or alarm.paging or find_request(event, published)):
             return change
         resolved = self._resolved if self._resolved is not None else {}

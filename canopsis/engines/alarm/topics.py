@@ -6,8 +6,7 @@ from typing import NamedTuple
 
 from canopsis.core.business_services.members import ALARM_FIELDS
 from canopsis.core.grouping import rule as grouping_rule
-from canopsis.core.grouping.node import BASE_FIELDS
-from canopsis.engines.alarm.grouping import fields_needed
+from canopsis.core.grouping.regroups import GROUPING_TRIGGERS, fields_needed
 from canopsis.runtime.contract import Context
 from canopsis.store import change_feed
 from canopsis.store.live_rules import POLL_SECONDS, LiveRules
@@ -27,7 +26,6 @@ class FeedTopic(NamedTuple):
     fields: Collection[str]
 
 
-_GROUPING_TRIGGERS = BASE_FIELDS | {"open", "cause", "followers", "team", "owner", "alert_labels", "alert_group"}
 _PAGING = FeedTopic(change_feed.PAGING, frozenset({"paging"}), TRACKED_FIELDS)
 _MEMBERS = FeedTopic(change_feed.MEMBER_ALARMS, ALARM_FIELDS | {"open"}, ALARM_FIELDS)
 
@@ -45,5 +43,5 @@ class FeedTopics:
         """
         if not 0 <= ctx.now - self._polled < POLL_SECONDS:
             self._is_subscribed, self._polled = ctx.ask(change_feed.is_subscribed, ctx.now), ctx.now
-        grouping = FeedTopic(change_feed.GROUPING, _GROUPING_TRIGGERS, fields_needed(self._grouping_rules.current(ctx)))
+        grouping = FeedTopic(change_feed.GROUPING, GROUPING_TRIGGERS, fields_needed(self._grouping_rules.current(ctx)))
         return [grouping, _PAGING, _MEMBERS] if self._is_subscribed else [grouping, _PAGING]
