@@ -20,6 +20,7 @@ canopsis config sample amqp2engines.conf  a sample file with every key
 canopsis config export site/              rules, windows, roles and shared views as YAML, a file for each kind
 canopsis config test site/                check the files and run their tests; needs no site
 canopsis config plan site/ --exit-code    what would change; exit code 3 if anything would
+canopsis config replay site/              who would have been paged in the last 30 days
 canopsis config apply site/ --prune       make the site match the files, and delete items that are not in them
 """
 

@@ -9,6 +9,7 @@ from typing import Any
 import msgspec
 
 from canopsis.cli import config_client
+from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import (
     DONE,
     NOT_DONE,
@@ -24,6 +25,7 @@ from canopsis.core.config_as_code.items import kind_names
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.config_as_code import SUFFIXES, items_in, with_secrets
 from canopsis.ops.prefix import Prefix
+lazy from canopsis.cli import replay
 lazy from canopsis.cli.config_tests import command as config_tests
 
 DRIFT = 3
@@ -62,6 +64,7 @@ def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
         verb.add_argument("--kind", action="append", default=[], choices=kind_names(), metavar="KIND", help=kind_help)
         verb.add_argument("--json", action="store_true", help="print JSON")
     _add_test(add("test", help="check files and run their tests of who is paged, without a site"))
+    _add_replay(add("replay", help="show who would have been paged in the last 30 days with these files"))
 
 
 def _add_test(test: argparse.ArgumentParser) -> None:
@@ -79,6 +82,23 @@ def _add_test(test: argparse.ArgumentParser) -> None:
 
 def _test(args: argparse.Namespace) -> int:
     return config_tests.run(args)
+
+
+def _add_replay(verb: argparse.ArgumentParser) -> None:
+    verb.set_defaults(run=_replay)
+    verb.add_argument("files", nargs="*", metavar="FILE", help="the draft; without one, only the site's configuration")
+    verb.add_argument("--prune", action="store_true", help="delete the other items of the kinds in the files")
+    verb.add_argument("--days", type=count_argument, default=30, help="days of history (default: %(default)s)")
+    verb.add_argument("--person", metavar="NAME", help="list only the problems that differ for this person")
+    verb.add_argument(
+        "--problems", type=count_argument, default=10, metavar="N", help="problems to list (default: %(default)s)"
+    )
+    add_encoding_option(verb)
+    verb.add_argument("--json", action="store_true", help="print JSON")
+
+
+def _replay(args: argparse.Namespace) -> int:
+    return replay.run(args)
 
 
 def _export(args: argparse.Namespace) -> int:

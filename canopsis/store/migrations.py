@@ -71,6 +71,7 @@ from canopsis.store.old_shapes import progress as old_progress
 from canopsis.store.old_shapes import rotas as old_rotas
 from canopsis.store.paging import delivery_log, histories
 from canopsis.store.references import respelling
+from canopsis.store.replay import runs as replay_runs
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -156,6 +157,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     disk_reserve.COLLECTION: (),
     working_checks.COLLECTION: (),
     suggestions.REJECTIONS: (),
+    replay_runs.COLLECTION: replay_runs.INDEXES,
     keyed_alerts.COLLECTION: keyed_alerts.INDEXES,
     gateway.COLLECTION: gateway.INDEXES,
     trap_uptimes.COLLECTION: trap_uptimes.INDEXES,

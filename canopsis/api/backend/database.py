@@ -30,6 +30,10 @@ class MongoDatabase:
         self._db: Store | None = None
         self._breaker = CircuitBreaker(StoreError)
 
+    @property
+    def settings(self) -> StoreSettings:
+        return self._settings
+
     def ask[**P, T](self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as its first argument, and return its result.
 

@@ -6,6 +6,7 @@ from typing import Concatenate, Protocol
 
 from canopsis.core.health import Server
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.settings import StoreSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +65,11 @@ class Broker(Protocol):
 
 
 class Database(Protocol):
+    @property
+    def settings(self) -> StoreSettings:
+        """How another process can connect to the same database."""
+        ...
+
     def ask[**P, T](self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as its first argument, and return its result."""
         ...

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Annotated, Any
 
 import msgspec
@@ -15,7 +14,6 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.dry_run.configuration import RULE_KINDS, SiteConfiguration
 from canopsis.core.dry_run.scenario import SampleActions, SampleAlerts
 from canopsis.core.dry_run.timeline import DryRun, DryRunInput, run_dry
-from canopsis.core.dry_run.worker import StoredEntity
 from canopsis.core.notifications.rule import KIND, NotificationRule, Rules
 from canopsis.core.rules import table
 from canopsis.core.rules.rule import Time, parse
@@ -24,7 +22,8 @@ from canopsis.core.schedules.durations import MAX_DURATION_SECONDS, Duration, du
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import demand_settings
 from canopsis.sources.sample_alerts import convert_samples
-from canopsis.store import alarms, entities
+from canopsis.store import alarms
+from canopsis.store.dry_run import read_entity
 from canopsis.store.mongo.operations import Document
 
 _OTHER_KINDS = [kind.name for kind in (table.KIND, *RULE_KINDS) if kind is not KIND]
@@ -81,7 +80,8 @@ def run_dry_runs(call: Call, rules: Rules) -> Iterator[DryRun]:
     if body.alerts:
         get_mapping = call.site.source_mappings.get
         events = convert_samples(body.alerts, start=start, mappers=configuration.mappers, get_mapping=get_mapping)
-        yield run_dry(configuration, replace(common, events=events, read_entity=partial(_read_entity, call)))
+        given = replace(common, events=events, read_entity=lambda entity_id: call.ask(read_entity, entity_id))
+        yield run_dry(configuration, given)
 
 
 def _group_by_kind(items: Sequence[Document]) -> dict[str, list[Document]]:
@@ -99,8 +99,3 @@ def _read_alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
         if alarm_id not in by_id:
             raise InputError.not_found("alarm_ids", alarm_id, "ids of alarms; GET /api/v1/alarms lists them")
     return [by_id[alarm_id] for alarm_id in alarm_ids]
-
-
-def _read_entity(call: Call, entity_id: str) -> StoredEntity:
-    document = call.ask(entities.by_ids, [entity_id]).get(entity_id)
-    return StoredEntity(entities.own_facts(document), frozenset(document.get("pinned", ()) if document else ()))

@@ -42,6 +42,7 @@ class Page:
     destination: str
     contact: str
     alerts: Sequence[Mapping[str, Any]]
+    rule: str = ""
 
 
 def time_of_day(moment: datetime) -> TimeOfDay:
@@ -65,7 +66,7 @@ def sum_pages(
     before ``since`` are not counted; they only show whether an interruption had already begun.
     """
     by_subject: SumsBySubject = defaultdict(Sums)
-    owners = _owners(contacts)
+    owners = find_owners(contacts)
     last_rung: dict[tuple[str, str], float] = {}
     for page in sorted(pages, key=lambda page: page.sent):
         contact = page.contact or owners.get(page.destination, "")
@@ -101,7 +102,7 @@ def _likely_zone(contact: str, settings: ReportSettings, rotas: Sequence[Rota]) 
     return mode(sorted(rota.timezone for rota in own or with_zone)) if with_zone else _UTC
 
 
-def _owners(contacts: Mapping[str, Contact]) -> dict[str, str]:
+def find_owners(contacts: Mapping[str, Contact]) -> dict[str, str]:
     """Map notification addresses to the contact that owns them. Addresses that contacts share are left out."""
     owners: dict[str, str] = {}
     for contact in contacts.values():

@@ -128,8 +128,18 @@ def covering_versions(db: Store, entity_id: str, business_services: Sequence[str
     ]
 
 
+def all_versions(db: Store, span: Period) -> list[WindowVersion]:
+    """Return the past and present versions of all windows that may overlap ``span``, complete. Raises StoreError."""
+    return _read_versions(db, _overlap_filter(*span), ["rule"], {})
+
+
 def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Document) -> list[WindowVersion]:
-    shown = ["created", "since", "ends", *(f"rule.{name}" for name in (*TIME_FIELDS, "excuses_downtime", *fields))]
+    paths = [f"rule.{name}" for name in (*TIME_FIELDS, "excuses_downtime", *fields)]
+    return _read_versions(db, condition, paths, extra)
+
+
+def _read_versions(db: Store, condition: Condition, paths: Sequence[str], extra: Document) -> list[WindowVersion]:
+    shown = ["created", "since", "ends", *paths]
     with store_errors("reading maintenance windows"):
         documents = [
             x for name in (rules.COLLECTION, rules.PAST) for x in db[name].find(_USABLE_WINDOWS | condition, shown)

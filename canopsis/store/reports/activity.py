@@ -133,7 +133,7 @@ def entity_fields(
 def pages(db: Store, span: Period, attempt: Attempt = skip_nothing) -> list[Page]:
     """Return the pages (urgent notifications) that were delivered during ``span``. Raises StoreError."""
     rows = db[notifications.COLLECTION]
-    fields = ["sent", "receiver", "entity_id", "happened", "alert", "folded", "digest"]
+    fields = ["sent", "receiver", "entity_id", "happened", "alert", "folded", "digest", "rule"]
     resolve_team = read_names(db).resolve_team
 
     def read_urgent(row: Document) -> list[tuple[str, Document]]:
@@ -147,7 +147,13 @@ def pages(db: Store, span: Period, attempt: Attempt = skip_nothing) -> list[Page
             for row in rows.find({"digest": {"$in": digest_ids, "$gt": ""}}, fields):
                 in_digests[row["digest"]] += read_urgent(row)
     delivered = [
-        Page(row["sent"].timestamp(), row.get("receiver", ""), urgent[0][0], [alert for _, alert in urgent])
+        Page(
+            sent=row["sent"].timestamp(),
+            destination=row.get("receiver", ""),
+            contact=urgent[0][0],
+            alerts=[alert for _, alert in urgent],
+            rule=row.get("rule", ""),
+        )
         for row, own in with_urgency
         if (urgent := own or in_digests.get(row["_id"]))
     ]

@@ -5,6 +5,7 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { expectYaml, parseAll, yamlIsThere } from "../forms/source.js";
+import { DraftReplay } from "../replay/replay.js";
 import { download } from "../ui/copy.js";
 import { readTextFiles } from "../ui/encoding.js";
 import { complain, say } from "../ui/toast.js";
@@ -68,6 +69,7 @@ export function Config() {
         <button class=${isGood ? "main" : ""} disabled=${!isGood} onClick=${() => preview && apply(preview)}>${t("Apply")}</button>
       </fieldset>
       ${problem && html`<p class="error" role="alert">${problem}</p>`}
+      ${isGood && html`<${DraftReplay} draft=${preview.body} />`}
       ${preview ? html`<${Plan} plan=${preview.plan} />` : !problem && html`<p class="empty">${t("The plan shows every change before anything is saved.")}</p>`}
     </section></main>`;
 }

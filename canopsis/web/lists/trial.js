@@ -5,6 +5,7 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
+import { RuleReplay } from "../replay/replay.js";
 import { replayOption } from "../rules/replay.js";
 import { open } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
@@ -32,17 +33,18 @@ function trialOf(path) {
  */
 export function trying(path, id) {
   const { trial, subject } = trialOf(path);
-  if (!trial?.body?.properties?.rules) return replayOption(path);
+  if (!trial?.body?.properties?.rules) return replayOption(path, id);
   const check = (/** @type {Rule} */ { sendsTest: _, ...rule }) => post(trial.path, { rules: [{ id, ...rule }] });
   if (trial.body.properties.alerts) {
     const paging = async (/** @type {Rule} */ { sendsTest: _, ...rule }) => {
       await check(rule);
-      return html`<${DryRun} rules=${[{ id, ...rule }]} only=${id ?? rule.id} />`;
+      return html`<${DryRun} rules=${[{ id, ...rule }]} only=${id ?? rule.id} />
+        <${RuleReplay} kind="notification-rule" rule=${{ id, ...rule }} />`;
     };
     return { check, preview: paging };
   }
   const preview = async (/** @type {Rule} */ { sendsTest: _, ...rule }) => html`<${Outcomes} ...${await onLatest(path, [{ id, ...rule }])} only=${id ?? rule.id} />`;
-  return subject ? { check, preview } : { check, ...replayOption(path) };
+  return subject ? { check, preview } : { check, ...replayOption(path, id) };
 }
 
 /**

@@ -13,6 +13,7 @@ import canopsis
 from canopsis.api.http.arguments import parameters_of
 from canopsis.core.notifications.verdicts import REASONS
 from canopsis.core.notifications.why.findings import REPORT_REASONS
+from canopsis.core.replay import caveats
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.entities import EntityQuery
 from canopsis.store.history.events import EventQuery
@@ -63,6 +64,11 @@ def test_the_console_has_words_for_every_reason_of_a_notification():
     labels = re.findall(r'name: "(\w+)", label: "(.+)"', (WEB / "why" / "findings.js").read_text())
     reasons = {name: text for name, (_, text) in REASONS.items()} | REPORT_REASONS
     assert dict(labels) == reasons
+
+
+@pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
+def test_the_caveats_of_a_replay_are_translated(catalogue):
+    assert {*caveats.TEXTS.values()} - json.loads(catalogue.read_text()).keys() == set()
 
 
 def test_every_list_says_what_to_do_when_it_is_empty():

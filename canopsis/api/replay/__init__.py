@@ -1,0 +1,1 @@
+"""Routes that replay the past under a draft configuration, and the process that does the work."""

@@ -1,0 +1,1 @@
+"""Reads the history that a replay needs, and stores its progress and result."""
