@@ -14,10 +14,15 @@ import tarfile
 import time
 from pathlib import Path, PurePosixPath
 
+import msgspec
 from figures import table
 
-from canopsis.core.suggestions.history import PastAlarm, past_alarm
-from canopsis.core.suggestions.proposals import propose
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.notifications.recipients import directory
+from canopsis.core.replay.configuration import StoredConfiguration
+from canopsis.core.suggestions.history import past_alarm
+from canopsis.core.suggestions.proposals import propose, replay_proposals
+from canopsis.core.suggestions.replay import RuleReplayer
 
 SHUFFLES = 5
 
@@ -41,19 +46,34 @@ def read(archive: Path) -> tuple[list[Row], Pairs, int]:
     return rows, {divmod(index, count) for index, cell in enumerate(cells) if cell}, count
 
 
-def as_alarm(number: int, row: Row) -> PastAlarm:
+def as_alarm(number: int, row: Row) -> Alarm:
     kind, device, start, end = row
-    names = {"entity_id": f"resource:d{device}/{kind}", "component": f"d{device}", "resource": str(kind)}
-    steps = [{"type": "stateinc", "value": 2, "message": ""}]
-    return past_alarm(
-        names | {"_id": str(number), "state": 0, "created": start, "updated": end, "steps": steps}, 0, end
+    return Alarm(
+        id=str(number),
+        entity_id=f"resource:d{device}/{kind}",
+        source_type="resource",
+        connector="network",
+        connector_name="main",
+        component=f"d{device}",
+        resource=str(kind),
+        open=False,
+        state=0,
+        status=0,
+        created=start,
+        updated=end,
+        last_event=end,
+        resolved=end + 60,
+        steps=[Step("stateinc", start, "", "", 2, ""), Step("statedec", end, "", "", 0, "")],
     )
 
 
 def suggested(rows: list[Row]) -> tuple[Pairs, int]:
     """Return the pairs of types that are suggested for the same host, and the number of suggestions across hosts."""
-    alarms = [as_alarm(number, row) for number, row in enumerate(rows)]
-    suggestions = propose(alarms, parents={}, timezone="UTC", now=max(row[3] for row in rows))
+    alarms, now = [as_alarm(number, row) for number, row in enumerate(rows)], max(row[3] for row in rows) + 60
+    past = [past_alarm(msgspec.to_builtins(alarm), now) for alarm in alarms]
+    without_rules = StoredConfiguration(since=0, rules={}, recipients={kind.name: {} for kind in directory.KINDS})
+    replayer = RuleReplayer(without_rules, lambda ids: [alarms[int(number)] for number in ids], now)
+    suggestions = replay_proposals(propose(past, parents={}, timezone="UTC", now=now), replayer)
     evidence = [suggestion.evidence for suggestion in suggestions if suggestion.kind == "grouping"]
     pairs = {(int(finding.subject), int(finding.followers[0])) for finding in evidence if finding.same_host}
     return pairs, len(evidence) - len(pairs)

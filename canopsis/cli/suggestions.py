@@ -71,7 +71,9 @@ def _effect(replay: Found) -> str:
     silenced = f"{replay['silenced']} alarms ({replay['pages_saved']} pages)"
     count = replay["silenced_but_handled"]
     handled = f" People acted on {count} of the silenced ones." if count else ""
-    return f"would have silenced {silenced}, and delayed {replay['delayed']} that lasted.{handled}"
+    is_partial = replay["replayed"] < replay["concerned"]
+    part = f" That is among the newest {replay['replayed']} of {replay['concerned']} alarms." if is_partial else ""
+    return f"would have silenced {silenced}, and delayed {replay['delayed']} that lasted.{handled}{part}"
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:

@@ -6,24 +6,19 @@ from typing import NamedTuple
 import msgspec
 from pymongo import DESCENDING
 
-from canopsis.core.alarms.muting import OPENED
 from canopsis.core.entities.entity import id_of
 from canopsis.core.grouping.node import BASE_FIELDS
-from canopsis.core.notifications.happenings import ESCALATED, REPEATED
 from canopsis.core.subject import names_in
 from canopsis.core.suggestions.history import PastAlarm, past_alarm
 from canopsis.core.suggestions.suggestion import SuggestionRejection
-from canopsis.store import alarms, entities, notifications
+from canopsis.store import alarms, entities
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import date_of
 
 REJECTIONS = "rejected_suggestions"
 
 MAX_ALARMS = 50_000
 
 _FIELDS = BASE_FIELDS | {"entity_id", "created", "resolved", "muted", "cause", "initial_output", "steps"}
-_PAGES = (OPENED, "stateinc", ESCALATED, REPEATED)
 _BATCH_SIZE = 2000
 
 
@@ -35,27 +30,17 @@ class AlarmPast(NamedTuple):
 
 
 def read_past_alarms(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
-    """Return the newest alarms that opened since a Unix time, each with its number of urgent notifications sent.
+    """Return the newest alarms that opened since a Unix time.
 
     ``fields`` names additional alarm fields to load. Raises StoreError.
     """
     wanted = {"open": {"$in": [True, False]}, "created": {"$gte": since}}
     shown = sorted(_FIELDS.union(field for field in fields if field.isidentifier()))
-    pages = _pages_by_alarm(db, since)
     with store_errors("reading alarms"):
         cursor = db[alarms.COLLECTION].find(wanted, shown, batch_size=_BATCH_SIZE)
         newest = cursor.sort("created", DESCENDING).limit(MAX_ALARMS)
-        past_alarms = [past_alarm(document, pages.get(document["_id"], 0), now) for document in newest]
+        past_alarms = [past_alarm(document, now) for document in newest]
     return AlarmPast(past_alarms, past_alarms[-1].opened if len(past_alarms) == MAX_ALARMS else since)
-
-
-def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
-    stages: list[Document] = [
-        {"$match": {"created": {"$gte": date_of(since)}, "state": "sent", "happened": {"$in": _PAGES}}},
-        {"$group": {"_id": "$alarm_id", "pages": {"$sum": 1}}},
-    ]
-    with store_errors("reading notifications"):
-        return {row["_id"]: row["pages"] for row in db[notifications.COLLECTION].aggregate(stages)}
 
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:

@@ -1,6 +1,8 @@
 """Routes to list and reject suggested changes that reduce alarm noise, and to replay a rule over past alarms."""
 
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -12,21 +14,29 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
+from canopsis.api.replay.job import read_configuration
 from canopsis.api.rules.crud import MAX_RULE_BYTES, parse_submitted_rule
+from canopsis.base.optional_work import call_with_fallback
 from canopsis.core import budget
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.parameters import integer, text
 from canopsis.core.rules.rule import ID
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
-from canopsis.core.suggestions.proposals import propose
-from canopsis.core.suggestions.replay import KINDS, SuggestionReplay, fields_needed, replay
+from canopsis.core.suggestions.proposals import propose, replay_proposals
+from canopsis.core.suggestions.replay import KINDS, RuleReplayer, SuggestionReplay, fields_needed
 from canopsis.core.suggestions.suggestion import Suggestion, SuggestionRejection
 from canopsis.errors import InputError, RequestError
 from canopsis.store import rules, suggestions
+from canopsis.store.replay import history
 
 resource = Resource("suggestions", service="suggestions")
 
 DEFAULT_DAYS, MAX_DAYS = 30, 400
 MAX_SUGGESTIONS = 200
+
+_MAX_SEGMENTS = 50
+"""Of an alarm that has changed more often than this, only the newest changes are replayed."""
 
 _DAY = 86_400
 _DAYS = "How many days of history to use."
@@ -45,7 +55,7 @@ class SuggestionList(msgspec.Struct, kw_only=True):
 
     since: Annotated[float, Meta(description=_SINCE)]
     alarms: Annotated[int, Meta(description="The number of alarms in that history.")]
-    suggestions: Annotated[list[Suggestion], Meta(description=f"The {MAX_SUGGESTIONS} that save the most.")]
+    suggestions: Annotated[list[Suggestion], Meta(description=f"Up to {MAX_SUGGESTIONS}, the best first.")]
     rejected: list[Suggestion]
 
 
@@ -76,24 +86,34 @@ def list_suggestions(call: Call) -> Response:
     parents = call.ask(suggestions.parents_of, {alarm.host for alarm in alarms})
     # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
     with budget.unlimited():
-        suggested = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
-    accepted = {
-        name for kind in KINDS for name in call.ask(rules.get_all, kind, [suggestion.id for suggestion in suggested])
-    }
-    rejections = call.ask(suggestions.rejections)
-    suggested = [
-        structs.replace(suggestion, rejected=rejections.get(suggestion.id))
-        for suggestion in suggested
-        if suggestion.id not in accepted
-    ]
+        proposals = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
+        ids = [proposal.id for proposal in proposals]
+        accepted = {name for kind in KINDS for name in call.ask(rules.get_all, kind, ids)}
+        rejections = call.ask(suggestions.rejections)
+        proposals = [proposal for proposal in proposals if proposal.id not in accepted]
+        undecided = [proposal for proposal in proposals if proposal.id not in rejections][:MAX_SUGGESTIONS]
+        rejected = [proposal for proposal in proposals if proposal.id in rejections][:MAX_SUGGESTIONS]
+        replayed = replay_proposals([*undecided, *rejected], _build_replayer(call, since))
+    suggested = [structs.replace(suggestion, rejected=rejections.get(suggestion.id)) for suggestion in replayed]
     return one(
         SuggestionList(
             since=since,
             alarms=len(alarms),
-            suggestions=[suggestion for suggestion in suggested if suggestion.rejected is None][:MAX_SUGGESTIONS],
+            suggestions=[suggestion for suggestion in suggested if suggestion.rejected is None],
             rejected=[suggestion for suggestion in suggested if suggestion.rejected is not None],
         )
     )
+
+
+def _build_replayer(call: Call, since: float) -> RuleReplayer:
+    def read_alarms(alarm_ids: Sequence[str]) -> list[Alarm]:
+        return call.ask(history.read_with_steps, alarm_ids, max_segments=_MAX_SEGMENTS, attempt=_skip_damaged)
+
+    return RuleReplayer(call.ask(read_configuration, Period(since, call.now)), read_alarms, call.now)
+
+
+def _skip_damaged[**P, R](_item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None:
+    return call_with_fallback(partial(work, *args, **kwargs), lambda _reason: None)
 
 
 @resource.put(
@@ -134,4 +154,5 @@ def replay_rule(call: Call) -> Response:
     sent: RuleToReplay = call.body
     rule = parse_submitted_rule(KINDS[sent.kind], sent.rule | {"id": sent.rule.get("id") or "replay"})
     alarms, since = call.ask(suggestions.read_past_alarms, call.now - sent.days * _DAY, call.now, fields_needed(rule))
-    return one(ReplayReport(**structs.asdict(replay(rule, alarms)), since=since))
+    replay = _build_replayer(call, since).replay_rule(rule, alarms)
+    return one(ReplayReport(**structs.asdict(replay), since=since))

@@ -14,7 +14,7 @@ from canopsis.core.schedules.schedule import Period
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PastAlarm:
-    """A summary of a past alarm, used to suggest rules that reduce noise and to estimate their effect.
+    """A summary of a past alarm, used to suggest rules that reduce noise, and to choose the alarms to replay.
 
     Attributes:
         ended: When it last returned to OK, or else when it was resolved. For an open problem, the present time.
@@ -22,7 +22,6 @@ class PastAlarm:
         healed: Whether it returned to OK.
         touched: Whether a person acted on it, for example by acknowledging it.
         was_quiet: Whether it ended muted or grouped under a root cause, so that a new rule would save no pages.
-        pages: The number of pages that were sent about it.
         fields: The alarm fields that rules are matched against, with its worst state and the output at that time.
     """
 
@@ -36,7 +35,6 @@ class PastAlarm:
     healed: bool
     touched: bool
     was_quiet: bool
-    pages: int
     fields: Mapping[str, Any]
 
     @property
@@ -47,7 +45,7 @@ class PastAlarm:
         return self.healed and self.ended - self.opened < seconds
 
 
-def past_alarm(stored: Mapping[str, Any], pages: int, now: float) -> PastAlarm:
+def past_alarm(stored: Mapping[str, Any], now: float) -> PastAlarm:
     state, output = worst_of(stored)
     recovered = recovery_time(stored)
     ended = recovered if recovered is not None else stored.get("resolved") or now
@@ -63,7 +61,6 @@ def past_alarm(stored: Mapping[str, Any], pages: int, now: float) -> PastAlarm:
         healed=recovered is not None,
         touched=was_touched(count_steps(stored["steps"])),
         was_quiet=any(stored.get(name) for name in ("muted", "maintenance", "cause")),
-        pages=pages,
         fields={name: value for name, value in stored.items() if name != "steps"} | at_opening,
     )
 

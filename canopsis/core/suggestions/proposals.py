@@ -2,6 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
 from statistics import median
 from typing import Any
 from urllib.parse import quote
@@ -16,7 +18,7 @@ from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.zones import zone_of
 from canopsis.core.suggestions.history import PastAlarm, add_up_failures
 from canopsis.core.suggestions.recurrence import find_recurrence
-from canopsis.core.suggestions.replay import replay, replay_parent
+from canopsis.core.suggestions.replay import MAX_REPLAYED, RuleReplayer, SuggestionReplay
 from canopsis.core.suggestions.sequences import AlarmSequence, Onset, find_sequences
 from canopsis.core.suggestions.suggestion import (
     SuggestedRequest,
@@ -33,6 +35,9 @@ MIN_HEALED, MIN_SHARE_HEALED = 10, 0.75
 MIN_SHARE_FOLLOWED = 0.5
 """A follower on another host must follow this share of the cause's alarms, because such pairs are far more numerous."""
 
+MIN_REPLAYED = 10
+"""Each proposal is replayed on this many alarms, however many proposals share ``MAX_REPLAYED``."""
+
 _WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 _MAX_NAMED = 3
 
@@ -40,8 +45,20 @@ _Alarms = Sequence[PastAlarm]
 _Parents = Mapping[str, Collection[str]]
 
 
-def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) -> list[Suggestion]:
-    """Suggest rules and parent hosts that reduce noise, those that save the most pages first. Raises InputError.
+@dataclass(frozen=True, kw_only=True)
+class Proposal:
+    """A suggestion that has not been replayed yet. ``replay`` takes the most alarms to replay."""
+
+    id: str
+    kind: SuggestionKind
+    summary: str
+    evidence: SuggestionEvidence
+    requests: list[SuggestedRequest]
+    replay: Callable[[RuleReplayer, int], SuggestionReplay]
+
+
+def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) -> list[Proposal]:
+    """Propose rules and parent hosts that may reduce noise, those with the most evidence first. Raises InputError.
 
     Args:
         parents: The current parent hosts of each existing host, by host name.
@@ -50,15 +67,35 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
     # A business service always follows its members, and its alarm is meant to stand alone.
     noisy = [alarm for alarm in alarms if not alarm.was_quiet and alarm.host != BUSINESS_SERVICES_HOST]
     by_entity = _index(noisy, lambda alarm: alarm.entity_id)
-    suggestions = [
+    proposals = [
         *filter(None, (_window(own, timezone, now) or _delay(own) for own in by_entity.values())),
         *_on_the_same_host(noisy),
         *_across_hosts(by_entity, parents),
     ]
-    useful = [suggestion for suggestion in suggestions if suggestion.replay.silenced]
-    return sorted(
-        useful, key=lambda suggestion: (-suggestion.replay.pages_saved, -suggestion.replay.silenced, suggestion.id)
-    )
+    return sorted(proposals, key=lambda proposal: (-proposal.evidence.times, proposal.id))
+
+
+def replay_proposals(proposals: Sequence[Proposal], replayer: RuleReplayer) -> list[Suggestion]:
+    """Return the proposals that would have silenced an alarm, those that save the most pages first."""
+    limit = max(MIN_REPLAYED, MAX_REPLAYED // max(1, len(proposals)))
+    suggestions = [
+        Suggestion(
+            id=proposal.id,
+            kind=proposal.kind,
+            summary=proposal.summary,
+            evidence=proposal.evidence,
+            replay=proposal.replay(replayer, limit),
+            requests=proposal.requests,
+        )
+        for proposal in proposals
+    ]
+    return sorted((suggestion for suggestion in suggestions if suggestion.replay.silenced), key=_rank)
+
+
+def _rank(suggestion: Suggestion) -> tuple[float, float, str]:
+    replay = suggestion.replay
+    scale = replay.concerned / replay.replayed
+    return -replay.pages_saved * scale, -replay.silenced * scale, suggestion.id
 
 
 def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict[str, list[PastAlarm]]:
@@ -68,7 +105,7 @@ def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict
     return index
 
 
-def _rule_suggestion(
+def _propose_rule(
     kind: SuggestionKind,
     key: str,
     *,
@@ -76,7 +113,7 @@ def _rule_suggestion(
     evidence: SuggestionEvidence,
     fields: Mapping[str, Any],
     alarms: _Alarms,
-) -> Suggestion:
+) -> Proposal:
     rule_kinds: dict[str, RuleKind[Any, Any]] = {
         "delay": delay_rule.KIND,
         "window": maintenance_window.KIND,
@@ -84,24 +121,24 @@ def _rule_suggestion(
     }
     rule_kind, rule_id = rule_kinds[kind], suggestion_id(kind, evidence.subject, key)
     body = {"id": rule_id, "description": summary[:1000], **fields}
-    return Suggestion(
+    return Proposal(
         id=rule_id,
         kind=kind,
         summary=summary,
         evidence=evidence,
-        replay=replay(parse(rule_kind.struct, body), alarms),
+        replay=lambda replayer, limit: replayer.replay_rule(parse(rule_kind.struct, body), alarms, limit),
         requests=[SuggestedRequest("POST", f"/{rule_kind.path}", body)],
     )
 
 
-def _delay(alarms: _Alarms) -> Suggestion | None:
+def _delay(alarms: _Alarms) -> Proposal | None:
     """Suggest the shortest notification delay within which most alarms of one check cleared by themselves."""
     check, failed_for = alarms[0], add_up_failures(alarms)
     for seconds in DELAYS:
         healed = sum(alarm.healed and failed_for[alarm] < seconds and not alarm.touched for alarm in alarms)
         if healed >= max(MIN_HEALED, MIN_SHARE_HEALED * len(alarms)):
             delay = text_of(seconds)
-            return _rule_suggestion(
+            return _propose_rule(
                 "delay",
                 check.entity_id,
                 summary=f"{check.name} healed by itself within {delay}, {healed} times out of {len(alarms)}.",
@@ -112,7 +149,7 @@ def _delay(alarms: _Alarms) -> Suggestion | None:
     return None
 
 
-def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
+def _window(alarms: _Alarms, timezone: str, now: float) -> Proposal | None:
     check, recurrence = alarms[0], find_recurrence(alarms, zone_of(timezone), now)
     if recurrence is None:
         return None
@@ -127,7 +164,7 @@ def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
         "timezone": timezone,
         "rrule": rrule,
     }
-    return _rule_suggestion(
+    return _propose_rule(
         "window",
         check.entity_id,
         summary=f"{check.name} fails {when}: on {recurrence.times} days out of {recurrence.out_of}.",
@@ -170,12 +207,12 @@ def _evidence(
     )
 
 
-def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
+def _on_the_same_host(alarms: _Alarms) -> Iterator[Proposal]:
     by_service = _index((alarm for alarm in alarms if alarm.service is not None), lambda alarm: alarm.service or "")
     for sequence in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
         evidence = _evidence(sequence.cause, [sequence.follower], [sequence], same_host=True)
         selection = {"cause": {"resource": sequence.cause}, "pattern": {"resource": sequence.follower}}
-        yield _rule_suggestion(
+        yield _propose_rule(
             "grouping",
             repr((sequence.cause, sequence.follower)),
             summary=_describe_followers(evidence),
@@ -197,7 +234,14 @@ def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> b
     return cause.host in upstream
 
 
-def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterator[Suggestion]:
+def _replay_parent(
+    replayer: RuleReplayer, limit: int, *, parent: str, hosts: Collection[str], by_host: Mapping[str, _Alarms]
+) -> SuggestionReplay:
+    alarms = [alarm for host in (parent, *hosts) for alarm in by_host[host]]
+    return replayer.replay_parent(parent, hosts, alarms, limit)
+
+
+def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterator[Proposal]:
     checks = {entity_id: own[0] for entity_id, own in by_entity.items()}
     by_host = _index((opening for own in by_entity.values() for opening in own), lambda opening: opening.host)
     sequences = [
@@ -227,12 +271,12 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         parent_name, hosts = checks[cause].name, {checks[suggestion.follower].host for suggestion in cause_sequences}
         evidence = _evidence(parent_name, hosts, cause_sequences, same_host=False)
         paths = sorted(f"/entities/{quote(suggestion.follower, safe='')}" for suggestion in cause_sequences)
-        yield Suggestion(
+        yield Proposal(
             id=suggestion_id("parent", parent_name, cause),
             kind="parent",
             summary=_describe_followers(evidence),
             evidence=evidence,
-            replay=replay_parent(parent_name, hosts, [x for host in (parent_name, *hosts) for x in by_host[host]]),
+            replay=partial(_replay_parent, parent=parent_name, hosts=hosts, by_host=by_host),
             requests=[SuggestedRequest("PATCH", path, {"parents": [parent_name]}) for path in paths],
         )
     for cause, cause_sequences in by_rule.items():
@@ -240,7 +284,7 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         evidence = _evidence(
             checks[cause].name, (checks[follower].name for follower in followers), cause_sequences, same_host=False
         )
-        yield _rule_suggestion(
+        yield _propose_rule(
             "grouping",
             cause,
             summary=_describe_followers(evidence),

@@ -1,28 +1,31 @@
-"""Shows what a delay rule, a maintenance window or a grouping rule would have done to past alarms."""
+"""Shows what one rule, or one parent, would have done. It replays only the past alarms that this change concerns."""
 
-import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from datetime import timedelta
-from math import ceil, inf
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from math import inf
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta, structs
 
 from canopsis.core.alarms import delay_rule
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.change import DEFAULT_RESOLVE_DELAY
 from canopsis.core.alarms.delay_rule import DelayRule
+from canopsis.core.alarms.worst_state import STATE_STEPS
+from canopsis.core.dry_run.configuration import SiteConfiguration
 from canopsis.core.grouping import rule as grouping_rule
-from canopsis.core.grouping.causes import CauseGraph
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, fields_read, node_of
 from canopsis.core.grouping.rule import GroupingRule
 from canopsis.core.maintenance import maintenance_window
-from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.replay.configuration import DraftChange, StoredConfiguration
+from canopsis.core.replay.history import StoredAlarm, merge_history
+from canopsis.core.replay.playback import Playback, PlayedAlarm
 from canopsis.core.rules.rule import Rule, document_of
 from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
-from canopsis.core.schedules.zones import zone_of
-from canopsis.core.suggestions.history import PastAlarm, add_up_failures
+from canopsis.core.suggestions.history import PastAlarm
 
 KINDS: dict[str, RuleKind[Any, Any]] = {
     kind.name: kind for kind in (delay_rule.KIND, grouping_rule.KIND, maintenance_window.KIND)
@@ -30,15 +33,11 @@ KINDS: dict[str, RuleKind[Any, Any]] = {
 
 MAX_EXAMPLES = 5
 
-_RESOLVE_DELAY = 60.0
-_BATCH_SHARE = 0.05
-"""Groups are recomputed when this share of the open alarms has changed, so that a storm is not quadratic."""
+MAX_REPLAYED = 1000
+"""One request replays about this many alarms, because its caller waits for the result."""
 
-_WEEK = timedelta(weeks=1)
-_REPEATS_WEEKLY = re.compile(r"FREQ=(DAILY|WEEKLY)(;BYDAY=[A-Z,]+)?", re.IGNORECASE)
-
-_Outcome = tuple[PastAlarm, bool]
-"""An alarm that a rule holds back, and whether it ended before it would have notified anybody."""
+MAX_REPLAYED_SECONDS = 86_400.0
+"""Only this much of each alarm is replayed. The reminders of one that stays open for months would take too long."""
 
 
 class ReplayedAlarm(msgspec.Struct):
@@ -53,89 +52,86 @@ class SuggestionReplay(msgspec.Struct, kw_only=True):
     """The effect that a rule would have had on past alarms, except those that were muted or grouped anyway."""
 
     silenced: Annotated[int, Meta(description="The alarms that would have notified nobody.")]
-    pages_saved: Annotated[int, Meta(description="The pages that were sent about them; known for 30 days.")]
+    pages_saved: Annotated[int, Meta(description="How many fewer pages today's notification rules would have sent.")]
     silenced_but_handled: Annotated[int, Meta(description="Those of them that a person acted on.")]
     delayed: Annotated[int, Meta(description="The alarms that lasted, and would have notified later.")]
     silenced_examples: Annotated[list[ReplayedAlarm], Meta(description="Handled ones first, then the newest.")]
     delayed_examples: list[ReplayedAlarm]
+    concerned: Annotated[int, Meta(description="The alarms that the rule could have affected.")]
+    replayed: Annotated[int, Meta(description="The newest of them, which the other figures are about.")]
 
 
 def fields_needed(rule: Rule) -> set[str]:
-    """Return the alarm fields that must be loaded to simulate a rule on past alarms."""
+    """Return the alarm fields that show whether a rule concerns a past alarm."""
     if isinstance(rule, GroupingRule):
-        return set(fields_read(_rule_set(grouping_rule.KIND, rule)))
+        return set(fields_read(_compile_grouping(rule)))
     return set(patterns.fields_in(rule.selector()))
 
 
-def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> SuggestionReplay:
-    """Return what a delay rule, grouping rule or maintenance window would have done to past alarms.
+@dataclass(frozen=True)
+class RuleReplayer:
+    """Compares the site's configuration with and without one change.
 
-    The rule must be valid. It is treated as enabled, and other rules of its kind are ignored.
+    Attributes:
+        read_alarms: Returns the alarms with these ids, in the same order and with their steps.
     """
-    noisy = [alarm for alarm in alarms if not alarm.was_quiet]
-    if isinstance(rule, GroupingRule):
-        return _summarise(_grouped_by_rule(_rule_set(grouping_rule.KIND, rule), noisy))
-    if isinstance(rule, MaintenanceWindow):
-        since = min((alarm.opened for alarm in noisy), default=None)
-        window = rule if since is None else _begun_by(rule, since)
-        return _summarise(_replay_windows(_rule_set(maintenance_window.KIND, window), noisy))
-    return _summarise(_replay_delays(_rule_set(delay_rule.KIND, rule), alarms))
+
+    stored: StoredConfiguration
+    read_alarms: Callable[[Sequence[str]], Sequence[Alarm]]
+    now: float
+
+    def replay_rule(self, rule: Rule, alarms: Sequence[PastAlarm], limit: int = MAX_REPLAYED) -> SuggestionReplay:
+        """Replay a valid delay rule, grouping rule or maintenance window, as the only enabled rule of its kind."""
+        rule = structs.replace(rule, enabled=True)
+        kind = next(kind.name for kind in KINDS.values() if isinstance(rule, kind.struct))
+        concerned = _find_concerned(rule, alarms)
+        newest = _take_newest(concerned, limit)
+        stored = self._read(newest)
+        without_kind = [DraftChange(kind, rule_id, None) for rule_id in self.stored.list_ids(kind)]
+        before = self._play(self.stored.with_draft(without_kind), stored)
+        after = self._play(self.stored.with_draft([*without_kind, DraftChange(kind, rule.id, rule)]), stored)
+        return _summarise(newest, before=before, after=after, concerned=len(concerned))
+
+    def replay_parent(
+        self, parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm], limit: int = MAX_REPLAYED
+    ) -> SuggestionReplay:
+        """Replay the alarms of ``hosts`` and of ``parent`` as if it had been their parent."""
+        own = (alarm for alarm in alarms if not alarm.was_quiet and (alarm.host in hosts or alarm.name == parent))
+        fields = {alarm: {**alarm.fields, "parents": [parent] if alarm.host in hosts else []} for alarm in own}
+        concerned = _able_to_group({alarm: node_of(changed, RuleSet()) for alarm, changed in fields.items()})
+        newest = _take_newest(concerned, limit)
+        stored = self._read(newest)
+        moved = [structs.replace(alarm, parents=[parent]) if alarm.component in hosts else alarm for alarm in stored]
+        before, after = self._play(self.stored.unchanged, stored), self._play(self.stored.unchanged, moved)
+        return _summarise(newest, before=before, after=after, concerned=len(concerned))
+
+    def _read(self, alarms: Sequence[PastAlarm]) -> list[Alarm]:
+        return [_shorten(alarm, self.now) for alarm in self.read_alarms([alarm.id for alarm in alarms])]
+
+    def _play(self, configuration: SiteConfiguration, alarms: Sequence[Alarm]) -> Mapping[str, PlayedAlarm]:
+        start = alarms[0].created if alarms else self.now
+        playback = Playback(configuration, start)
+        for past in merge_history(map(StoredAlarm, alarms), (), start):
+            playback.play(past)
+        playback.finish(self.now)
+        return playback.alarms
 
 
-def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> SuggestionReplay:
-    """Return how past alarms would have been grouped if ``parent`` had been the parent host of ``hosts``."""
-    own = [alarm for alarm in alarms if not alarm.was_quiet and (alarm.host in hosts or alarm.name == parent)]
-    with_parent = {alarm: {**alarm.fields, "parents": [parent] if alarm.host in hosts else []} for alarm in own}
-    return _summarise(_newly_grouped(RuleSet(), with_parent))
+def _compile_grouping(rule: GroupingRule) -> Rules:
+    return build_rule_set(grouping_rule.KIND, [document_of(rule) | {"enabled": True}], {})
 
 
-def _rule_set(kind: RuleKind[Any, Any], rule: Rule) -> RuleSet[Any, Any]:
-    return build_rule_set(kind, [document_of(rule) | {"enabled": True}], {})
-
-
-def _replay_delays(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
-    delays = {
-        alarm: delay for alarm in alarms if (delay := delay_rule.delays_of(rules, alarm.fields, alarm.opened).problem)
-    }
-    for alarm, seconds in add_up_failures(delays).items():
-        if not alarm.was_quiet:
-            yield alarm, alarm.healed and seconds < delays[alarm]
-
-
-def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
-    """Backdate a recurring maintenance window by whole weeks to ``since``, so that it can be tested on past alarms."""
-    if window.start is None or window.stop is None or not _REPEATS_WEEKLY.fullmatch(window.rrule):
-        return window
-    weeks = max(0, ceil((window.start.timestamp() - since) / _WEEK.total_seconds()))
-    zone = zone_of(window.timezone)
-    start, stop = (moment.astimezone(zone) - weeks * _WEEK for moment in (window.start, window.stop))
-    return structs.replace(window, start=start, stop=stop)
-
-
-def _replay_windows(windows: maintenance_window.Windows, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
-    for alarm in alarms:
-        if mark := maintenance_window.find_covering_window(windows, alarm.fields, alarm.opened):
-            yield alarm, mark.until is None or alarm.heals_within(mark.until - alarm.opened)
-
-
-def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
-    [rule] = rules.rules
-    is_cause = rule.act.is_cause or (lambda _fields: False)
+def _find_concerned(rule: Rule, alarms: Sequence[PastAlarm]) -> Collection[PastAlarm]:
+    # A delay also adds up the failures that were muted.
+    candidates = [alarm for alarm in alarms if isinstance(rule, DelayRule) or not alarm.was_quiet]
+    matches = patterns.compile(rule.selector())
+    if not isinstance(rule, GroupingRule):
+        return [alarm for alarm in candidates if matches(alarm.fields)]
+    rules = _compile_grouping(rule)
+    is_cause = rules.rules[0].act.is_cause or (lambda _fields: False)
     # A rule that declares hosts down affects alarms that it does not match.
-    involved = (
-        alarm for alarm in alarms if rule.rule.by == "host" or rule.matches(alarm.fields) or is_cause(alarm.fields)
-    )
-    return _newly_grouped(rules, {alarm: alarm.fields for alarm in involved})
-
-
-def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
-    """Yield the past alarms that would be grouped under a root cause with a proposed change, but not without it.
-
-    The change consists of grouping ``rules`` and of ``changed``, which maps each alarm to its proposed fields.
-    """
-    anyway = _play(RuleSet(), {alarm: node_of(alarm.fields, RuleSet()) for alarm in changed})
-    outcomes = _play(rules, {alarm: node_of(fields, rules) for alarm, fields in changed.items()})
-    return (pair for pair in outcomes.items() if pair[0] not in anyway)
+    involved = (alarm for alarm in candidates if rule.by == "host" or matches(alarm.fields) or is_cause(alarm.fields))
+    return _able_to_group({alarm: node_of(alarm.fields, rules) for alarm in involved})
 
 
 def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
@@ -162,70 +158,45 @@ def _group_overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
         if alarm.opened > until:
             runs.append([])
         runs[-1].append(alarm)
-        until = max(until, alarm.ended + _RESOLVE_DELAY)
+        until = max(until, alarm.ended + DEFAULT_RESOLVE_DELAY)
     return runs
 
 
-def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm, bool]:
-    """Simulate the grouping of past alarms under root causes.
-
-    Returns the alarms that were grouped as soon as they opened, each with whether it stayed grouped while active.
-    """
-    graph, by_id = CauseGraph(rules), {alarm.id: alarm for alarm in _able_to_group(nodes)}
-    followers: dict[PastAlarm, bool] = {}
-
-    just_opened: set[PastAlarm] = set()
-    changes = 0
-
-    def has_cause(alarm_id: str) -> bool:
-        return alarm_id in graph.standing and graph.standing[alarm_id].cause is not None
-
-    def settle(now: float) -> None:
-        nonlocal changes
-        for name in graph.settle(now):
-            node = graph.nodes.get(name)
-            # A similar alert that outlasts the rest of its group gets no page of its own.
-            if by_id[name] in followers and node and node.active and not node.shares and not has_cause(name):
-                followers[by_id[name]] = False
-        followers.update((alarm, True) for alarm in just_opened if has_cause(alarm.id))
-        just_opened.clear()
-        changes = 0
-
-    opens, ends, is_resolved = range(3)
-    moments = [
-        (at, change, alarm.id)
-        for alarm in by_id.values()
-        for change, at in ((opens, alarm.opened), (ends, alarm.ended), (is_resolved, alarm.ended + _RESOLVE_DELAY))
-    ]
-    for now, change, alarm_id in sorted(moments):
-        alarm = by_id[alarm_id]
-        if change == opens:
-            graph.put(nodes[alarm])
-            just_opened.add(alarm)
-        elif change == is_resolved:
-            graph.remove(alarm_id)
-        else:
-            # Regroup before the alarm ends: it may be a new follower, or its cause's grace period may be over.
-            if alarm in just_opened or (alarm in followers and not changes):
-                settle(now)
-            graph.put(node_of({**alarm.fields, "state": 0, "updated": now}, rules))
-        changes += 1
-        if changes >= _BATCH_SHARE * len(graph.nodes):
-            settle(now)
-    return followers
+def _take_newest(alarms: Collection[PastAlarm], limit: int) -> list[PastAlarm]:
+    return sorted(alarms, key=lambda alarm: (alarm.opened, alarm.id))[-limit:]
 
 
-def _summarise(outcomes: Iterator[_Outcome]) -> SuggestionReplay:
-    ordered = sorted(outcomes, key=lambda outcome: (not outcome[0].touched, -outcome[0].opened))
-    silenced = [alarm for alarm, is_silenced in ordered if is_silenced]
-    delayed = [alarm for alarm, is_silenced in ordered if not is_silenced]
+def _shorten(alarm: Alarm, now: float) -> Alarm:
+    end = alarm.created + MAX_REPLAYED_SECONDS
+    if (alarm.resolved or now) <= end:
+        return alarm
+    steps = [step for step in alarm.steps if step.t <= end]
+    state = next((step.value for step in reversed(steps) if step.type in STATE_STEPS), alarm.state)
+    return structs.replace(alarm, steps=steps, state=state, resolved=end)
+
+
+def _summarise(
+    alarms: Sequence[PastAlarm], *, before: Mapping[str, PlayedAlarm], after: Mapping[str, PlayedAlarm], concerned: int
+) -> SuggestionReplay:
+    silenced, delayed, pages_saved = [], [], 0
+    for alarm in sorted(alarms, key=lambda alarm: (not alarm.touched, -alarm.opened)):
+        if alarm.was_quiet or alarm.id not in before:
+            continue
+        old, new = before[alarm.id], after[alarm.id]
+        pages_saved += len(old.pages) - len(new.pages)
+        if new.alone_at == inf > old.alone_at and alarm.heals_within(MAX_REPLAYED_SECONDS):
+            silenced.append(alarm)
+        elif new.alone_at > old.alone_at:
+            delayed.append(alarm)
     return SuggestionReplay(
         silenced=len(silenced),
-        pages_saved=sum(alarm.pages for alarm in silenced),
+        pages_saved=max(0, pages_saved),
         silenced_but_handled=sum(alarm.touched for alarm in silenced),
         delayed=len(delayed),
         silenced_examples=_examples(silenced),
         delayed_examples=_examples(delayed),
+        concerned=concerned,
+        replayed=len(alarms),
     )
 
 

@@ -68,5 +68,5 @@ export async function edit(window, etag, changed) {
     changed();
   };
   const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id"));
-  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }), ...replayOption(WINDOWS) });
+  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }), ...replayOption(WINDOWS, window.id) });
 }

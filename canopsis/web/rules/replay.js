@@ -4,7 +4,8 @@ import { operation } from "../base/document.js";
 import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { link } from "../base/route.js";
-import { brief, t } from "../base/text.js";
+import { brief, number, t } from "../base/text.js";
+import { RuleReplay } from "../replay/replay.js";
 import { lasted } from "../ui/format.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -22,13 +23,15 @@ const KINDS = {
 
 /**
  * Returns the form option that adds a button for the replay, if this kind of rule has one.
- * @param {string} path of the rules
+ * @param {string} path of the rules @param {string} [id] of the rule, where the form does not ask for it
  */
-export function replayOption(path) {
+export function replayOption(path, id) {
   if (!KINDS[path] || !may(operation("POST", REPLAY))) return {};
-  const preview = async (/** @type {Item} */ rule) => {
+  const preview = async (/** @type {Item} */ given) => {
+    const rule = { id, ...given };
     const [replay] = (await post(REPLAY, { kind: KINDS[path], rule })).data;
-    return html`<h3>${t("Since {time}, this would have", { time: brief(replay.since) })}</h3><${Replay} replay=${replay} />`;
+    return html`<h3>${t("Since {time}, this would have", { time: brief(replay.since) })}</h3><${Replay} replay=${replay} />
+      <${RuleReplay} kind=${KINDS[path]} rule=${rule} />`;
   };
   return { preview };
 }
@@ -42,6 +45,7 @@ export function Replay({ replay }) {
       <li>${t("delayed {count} alarm that lasted|delayed {count} alarms that lasted", { count: delayed })}</li>
       ${handled > 0 && html`<li class="error">${t("silenced {count} alarm that somebody acted on|silenced {count} alarms that somebody acted on", { count: handled })}</li>`}
     </ul>
+    ${replay.replayed < replay.concerned && html`<p><small>${t("Among the newest {replayed} of {total} alarms.", { replayed: number(replay.replayed), total: number(replay.concerned) })}</small></p>`}
     ${
       silenced + delayed > 0 &&
       html`<details><summary>${t("Examples")}</summary>

@@ -1,12 +1,11 @@
 """Suggestions rest on what the engines stored, and accepting one changes what the engines do."""
 
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
 from canopsis.api.backend.database import MongoDatabase
-from canopsis.store import notifications, suggestions
+from canopsis.store import suggestions
 from tests.servers.store.clockwork import Clockwork
 from tests.support.clocked import Clocked
 
@@ -59,11 +58,13 @@ def test_an_accepted_parent_suggestion_groups_the_next_failure_and_is_not_repeat
 def test_a_delay_suggestion_counts_saved_pages_and_its_rejection_is_remembered(site):
     for _ in range(10):
         site.fail("web1/load", seconds=60)
-    sent = {"created": datetime.fromtimestamp(site.now, UTC), "alarm_id": site.alarm("web1/load")["_id"]}
-    messages = [("sent", "opened"), ("sent", "escalation"), ("sent", "resolve"), ("failed", "opened")]
-    site.db[notifications.COLLECTION].insert_many(sent | {"state": x, "happened": [y]} for x, y in messages)
+    rule = {"pattern": {"state": 2}, "to": ["ann@example.org"], "escalate": [{"after": 60, "to": ["bob@example.org"]}]}
+    site.save("notification-rule", "critical", **rule)
     [suggestion] = site.found()["suggestions"]
-    assert (suggestion["evidence"]["seconds"], suggestion["replay"]["pages_saved"]) == (120, 2)
+    assert (suggestion["evidence"]["seconds"], suggestion["replay"]["pages_saved"]) == (
+        120,
+        20,
+    )  # Ann and Bob, ten times
 
     site.web.data("PUT", f"/suggestions/{suggestion['id']}/rejection")
     site.fail("web1/load", seconds=60)

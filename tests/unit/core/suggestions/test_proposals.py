@@ -4,15 +4,16 @@ from random import Random
 
 import pytest
 
-from canopsis.core.suggestions.proposals import propose
-from tests.unit.core.suggestions.past import DAY, HOUR, MINUTE, alarm, at
+from canopsis.core.suggestions.proposals import propose, replay_proposals
+from tests.unit.core.suggestions.past import DAY, HOUR, MINUTE, alarm, at, replayer
 
 DAYS = 60
 
 
-def suggested(alarms, **parents):
+def suggested(alarms, recipients=(), **parents):
     known = {alarm.host: [] for alarm in alarms} | parents
-    return propose(alarms, parents=known, timezone="Europe/Paris", now=at(DAYS))
+    proposals = propose(alarms, parents=known, timezone="Europe/Paris", now=at(DAYS))
+    return replay_proposals(proposals, replayer(*recipients))
 
 
 def random_times(chance, count):
@@ -41,6 +42,7 @@ def simulated_site(seed):
         yield from (alarm(f"host{number % 20}/check{number % 7}", start) for start in random_times(chance, 30))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("seed", range(5))
 def test_parents_are_suggested_but_coinciding_cron_jobs_are_ignored(seed):
     suggestions = suggested(list(simulated_site(seed)))
@@ -96,7 +98,8 @@ def test_weak_evidence_gives_no_suggestion(alarms):
 
 def test_the_shortest_delay_that_silences_most_alarms_is_suggested():
     lengths = [170] * 106 + [HOUR] * 2
-    [suggestion] = suggested([alarm("web1/load", at(0, n * 7), seconds, pages=2) for n, seconds in enumerate(lengths)])
+    alarms = [alarm("web1/load", at(0, n * 7), seconds) for n, seconds in enumerate(lengths)]
+    [suggestion] = suggested(alarms, ["ann@example.org", "bob@example.org"])
     assert (suggestion.requests[0].body["problem_delay"], suggestion.replay.pages_saved, suggestion.replay.delayed) == (
         "3m",
         212,

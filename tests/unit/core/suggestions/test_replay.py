@@ -1,8 +1,15 @@
 """A replay counts the alarms that a rule would have silenced, and those that it would only have delayed."""
 
 from canopsis.core.rules.rule import parse
-from canopsis.core.suggestions.replay import KINDS, fields_needed, replay
-from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at
+from canopsis.core.suggestions.replay import KINDS, fields_needed
+from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at, replayer, step
+
+
+def replay(rule, alarms, **options):
+    return replayer().replay_rule(rule, alarms, **options)
+
+
+CAUSE = {"alarm_id": "a", "name": "sw", "by": "parent", "detail": "sw", "via": "a"}
 
 
 def outcome(kind, alarms, **fields):
@@ -15,15 +22,15 @@ def outcome(kind, alarms, **fields):
 def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
     alarms = [
         alarm("short", at(0), 100),
-        alarm("acked", at(0), 100, acked=True, pages=3),
+        alarm("acked", at(0), 100, acked=True),
         alarm("long", at(0), 400),
-        alarm("cancelled", at(0), 100, state=2),
-        alarm("grouped", at(0), 100, cause={"alarm_id": "a"}),
+        alarm("cancelled", at(0), 100, state=2, resolved=at(0) + HOUR),
+        alarm("grouped", at(0), 100, cause=CAUSE),
         alarm("other/disk", at(0), 100),
     ]
     rule = {"id": "r", "pattern": {"resource": None, "state": 2}, "problem_delay": "5m", "enabled": False}
     outcome = replay(parse(KINDS["delay-rule"].struct, rule), alarms)
-    assert (outcome.silenced, outcome.pages_saved, outcome.silenced_but_handled, outcome.delayed) == (2, 4, 1, 2)
+    assert (outcome.silenced, outcome.pages_saved, outcome.silenced_but_handled, outcome.delayed) == (2, 2, 1, 2)
 
 
 def test_delay_replay_adds_up_failures_until_five_minutes_of_ok():
@@ -40,7 +47,7 @@ def test_delay_replay_adds_up_failures_until_five_minutes_of_ok():
 
 def test_delay_replay_does_not_count_the_breaks_within_an_alarm():
     changes = [("stateinc", 2, 0), ("statedec", 0, 50), ("stateinc", 2, 100), ("statedec", 0, 150)]
-    steps = [{"type": kind, "value": state, "t": at(0) + second, "message": ""} for kind, state, second in changes]
+    steps = [step(kind, state, at(0) + second) for kind, state, second in changes]
     alarms = [alarm("web", at(0), 150, steps=steps)]
     assert outcome("delay-rule", alarms, pattern={"state": 2}, problem_delay=101) == (["web"], [])
     assert outcome("delay-rule", alarms, pattern={"state": 2}, problem_delay=99) == ([], ["web"])
@@ -72,12 +79,30 @@ def test_a_simulated_grouping_by_field_silences_all_alarms_but_the_first():
     assert (silenced, delayed) == (["web1/http", "web2/http"], [])
 
 
-def test_the_estimate_of_silenced_alarms_in_a_storm_is_within_five_percent():
+def test_all_alarms_of_a_storm_but_the_first_are_silenced():
     alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(50)]
     rule = parse(
         KINDS["grouping-rule"].struct, {"id": "r", "pattern": {"state": 2}, "by": "field", "same": ["resource"]}
     )
-    assert 0.95 * 49 <= replay(rule, alarms).silenced <= 49
+    assert replay(rule, alarms).silenced == 49
+
+
+def test_a_delay_saves_no_page_that_the_notification_rule_would_not_have_sent():
+    alarms = [alarm("blip", at(0), 20), alarm("paged", at(1), 100)]
+    rule = parse(KINDS["delay-rule"].struct, {"id": "r", "pattern": {"state": 2}, "problem_delay": "5m"})
+    result = replay(rule, alarms)
+    assert (result.silenced, result.pages_saved) == (2, 1)
+
+
+def test_only_the_newest_alarms_are_replayed_and_the_result_says_so():
+    alarms = [alarm(f"web{day}", at(day), 100) for day in range(5)]
+    rule = parse(KINDS["delay-rule"].struct, {"id": "r", "pattern": {"state": 2}, "problem_delay": "5m"})
+    result = replay(rule, alarms, limit=2)
+    assert ([example.name for example in result.silenced_examples], result.replayed, result.concerned) == (
+        ["web4", "web3"],
+        2,
+        5,
+    )
 
 
 def test_a_rule_simulation_requests_the_alarm_fields_that_the_rule_uses():
