@@ -56,6 +56,26 @@ def inbox(site):
     smtp.stop()
 
 
+def send_queued(site):
+    sender = NotificationSender(SenderOptions(console_url="https://canopsis.example.org/console"))
+    sender.beat(site.now, StoreContext(site.db, site.now))
+    eventually(lambda: site.db[notifications.COLLECTION].find_one({"state": "sent"}))
+    sender.close()
+
+
+def test_the_weekly_report_reaches_the_mail_server_without_a_request(scheduled, inbox):
+    site = scheduled
+    site.now += UNTIL_MONDAY + 6 * HOUR
+    site.catch_up()
+    send_queued(site)
+    [mail] = inbox.mails
+    assert (mail["To"], mail["Subject"].partition(", ")[2]) == (
+        "lead@example.org",
+        "du 19 octobre 2037 au 25 octobre 2037",
+    )
+    assert [part.get_filename() for part in mail.iter_attachments()] == ["report-2037-W43.pdf", "report-2037-W43.csv"]
+
+
 def test_a_requested_report_arrives_with_its_files_and_a_link(scheduled, inbox):
     site = scheduled
     site.now += UNTIL_MONDAY
@@ -63,10 +83,7 @@ def test_a_requested_report_arrives_with_its_files_and_a_link(scheduled, inbox):
     assert site.web.call("POST", "/report-schedules/monday/send", role="admin").status == 202
     site.catch_up()
 
-    sender = NotificationSender(SenderOptions(console_url="https://canopsis.example.org/console"))
-    sender.beat(site.now, StoreContext(site.db, site.now))
-    eventually(lambda: site.db[notifications.COLLECTION].find_one({"state": "sent"}))
-    sender.close()
+    send_queued(site)
     [mail] = inbox.mails
     assert mail["To"] == "lead@example.org"
     assert "Problèmes\u00a0: 1\r\n" in mail.get_body().get_content()
