@@ -15,7 +15,7 @@ from canopsis.api.business_services.tree import evaluate
 from canopsis.api.http import body
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import many, one
-from canopsis.api.maintenance.history import history_of, known_since
+from canopsis.api.maintenance.history import history_of, is_exact
 from canopsis.api.maintenance.host_outages import apply_host_outages
 from canopsis.core.business_services.business_service import BusinessService
 from canopsis.core.business_services.figures import SlaFigures, figures_of, frame_of
@@ -246,7 +246,7 @@ def _replay_alarms(call: Call, service: BusinessService, span: Period) -> list[T
     for entity_id, entity in call.ask(entities.by_ids, list(graph.members)).items():
         known = history_of(call, entity, span, deadline - monotonic())
         timeline = apply_host_outages(call, entity_id, intervals(*known), deadline - monotonic())
-        if monotonic() > deadline or known.span != (known_since(entity, known.alarms, span), span.stop):
+        if monotonic() > deadline or not is_exact(known, entity, span):
             allowed = "recorded, or a shorter period: its members have too much history to replay"
             problem = "the members have too much history to replay"
             advice = "Use recorded, or a shorter period"

@@ -1,5 +1,6 @@
 """Routes for the health of hosts: the list, and the timeline of one host and its services."""
 
+from time import monotonic
 from typing import Annotated, cast
 
 import msgspec
@@ -10,7 +11,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.paging import After
 from canopsis.api.http.responses import page_of
-from canopsis.api.maintenance.history import history_of, requested_range
+from canopsis.api.maintenance.history import history_of, is_exact, requested_range
 from canopsis.core.entities.scope import Scope, intersect_scopes
 from canopsis.core.maintenance.availability import intervals, mark_gaps
 from canopsis.core.parameters import integer, moment, text
@@ -25,8 +26,10 @@ resource = Resource("hosts", service="hosts")
 
 MAX_INTERVALS = 500
 
-_SECONDS_PER_CHECK = 0.1
-"""The time limit for reading the history of one service."""
+TIME_LIMIT = 4.0
+"""The time limit for reading the histories of one page, in seconds."""
+
+_MIN_SECONDS_PER_ROW = 0.1
 
 
 class TimelineQuery(msgspec.Struct, frozen=True):
@@ -62,6 +65,7 @@ class TimelineRow(msgspec.Struct, kw_only=True):
     - ``state``: the current state; null if no tool has reported on it.
     - ``intervals``: the last 500 periods of constant state, oldest first. They begin later than requested if there
       is no earlier history.
+    - ``exact``: false if ``intervals`` lacks a part of the history, which has expired or is too long.
     """
 
     entity_id: str
@@ -70,6 +74,7 @@ class TimelineRow(msgspec.Struct, kw_only=True):
     output: str
     alarm_id: str | None
     intervals: list[StateInterval]
+    exact: bool
 
 
 @resource.get(
@@ -104,7 +109,12 @@ def host_timeline(call: Call) -> Response:
         raise RequestError(404, detail, {"field": "host", "value": query.host})
     start = query.after or query.start
     end = start + query.limit
-    rows = [_row(call, entity, alarm, requested) for entity, alarm in checks[start:end]]
+    deadline = monotonic() + TIME_LIMIT
+    rows = []
+    for entity, alarm in checks[start:end]:
+        # One long history must leave time for the others.
+        seconds = max((deadline - monotonic()) / 2, _MIN_SECONDS_PER_ROW)
+        rows.append(_row(call, entity, alarm, requested=requested, seconds=seconds))
     return page_of(Page(len(checks), [], next=end if end < len(checks) else None), rows)
 
 
@@ -116,9 +126,10 @@ def _scope(call: Call) -> Scope | None:
     return intersect_scopes(call.scope, call.site.roles.scope(cast(Identity, call.identity), "alarms:read"))
 
 
-def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> TimelineRow:
+def _row(call: Call, entity: Document, alarm: Document, *, requested: Period, seconds: float) -> TimelineRow:
     state = alarm.get("state", 0 if entity.get("connectors") else None)
-    pieces = [] if state is None else intervals(*history_of(call, entity, requested, _SECONDS_PER_CHECK))
+    history = None if state is None else history_of(call, entity, requested, seconds)
+    pieces = intervals(*history) if history else []
     pieces = mark_gaps(pieces, call.ask(monitoring_gaps.find, requested, call.now))
     return TimelineRow(
         entity_id=entity["_id"],
@@ -127,4 +138,5 @@ def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> Ti
         output=alarm.get("output", ""),
         alarm_id=alarm.get("_id"),
         intervals=[StateInterval(*interval) for interval in pieces[-MAX_INTERVALS:]],
+        exact=history is None or (is_exact(history, entity, requested) and len(pieces) <= MAX_INTERVALS),
     )

@@ -9,7 +9,7 @@ from flask import Response
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.api.maintenance.history import history_of, known_since, requested_range
+from canopsis.api.maintenance.history import history_of, is_exact, requested_range
 from canopsis.api.maintenance.host_outages import apply_host_outages
 from canopsis.core.maintenance.availability import intervals, mark_gaps, measure, totals
 from canopsis.core.parameters import moment, several, text
@@ -88,7 +88,7 @@ def availability(call: Call) -> Response:
             seconds=dict(zip(STATES, times.states, strict=True)) | apart,
             shares=dict(zip(STATES, times.shares(), strict=True)),
             availability=None if share is None else float(share),
-            exact=span == (known_since(entity, history.alarms, requested), requested.stop),
+            exact=is_exact(history, entity, requested),
         )
     )
 

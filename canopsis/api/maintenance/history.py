@@ -46,14 +46,22 @@ def history_of(call: Call, entity: Document, requested: Period, seconds: float) 
         silent, complete_for_source = _silent_periods(call, source_id, requested, seconds)
         silences.append(silent)
         complete = max(complete, complete_for_source)
-    span = Period(min(max(complete, known_since(entity, alarms, requested)), requested.stop), requested.stop)
+    span = Period(min(max(complete, _known_since(entity, alarms, requested)), requested.stop), requested.stop)
+    if not silences and not alarms:
+        # No tool has ever reported on the entity, so the lack of an alarm does not mean that it was OK.
+        silences = [[span]]
     maintenance = call.ask(histories.maintenance_periods, entity, span, limit=MAX_PERIODS + 1)
     if len(maintenance) > MAX_PERIODS:
         span = Period(span.start, max(span.start, maintenance[-1].start))
     return EntityHistory(span, alarms, maintenance, silences)
 
 
-def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period) -> float:
+def is_exact(history: EntityHistory, entity: Document, requested: Period) -> bool:
+    """Return whether a history covers all of the requested range in which the entity existed."""
+    return history.span == (_known_since(entity, history.alarms, requested), requested.stop)
+
+
+def _known_since(entity: Document, alarms: list[AlarmHistory], requested: Period) -> float:
     """Return when the entity first existed, limited to the requested range."""
     first: float = min([entity.get("created", requested.start), *(alarm.created for alarm in alarms)])
     return min(max(first, requested.start), requested.stop)

@@ -65,6 +65,8 @@ def summarise(history: History, day: date, span: Period) -> Day:
     All hours count, even those outside the SLA's service hours, because the public also notices an outage at night.
     """
     pieces = list(history.pieces(span)) if history.versions else []
+    # The hours before a business service was created are not missing data.
+    pieces = [piece for piece in pieces if piece.category != "no_data" or piece.stop > history.versions[0].since]
     totals = add_up(CountedTime(*piece[:3]) for piece in pieces)
     seconds: Counter[Condition] = Counter()
     for piece in pieces:

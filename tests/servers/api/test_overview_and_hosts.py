@@ -107,6 +107,11 @@ def test_a_timeline_begins_when_the_host_was_first_known(web):
     ]
 
 
+def test_a_host_that_no_tool_has_reported_on_has_no_availability(web):
+    [report] = web.get(f"{API}/availability?entity_id=component:imported").json["data"]
+    assert (report["availability"], report["seconds"]["ok"]) == (None, 0)
+
+
 def test_a_scope_hides_other_hosts_and_the_output_of_a_cause_outside_it(web, site_db):
     get = as_role(web, site_db, "web1", rights=["*:read"], perimeter=["web1"])
     assert [(problem["name"], problem["output"]) for problem in get("problems").json["data"]] == [("sw", "")]

@@ -24,3 +24,10 @@ def test_a_day_adds_up_its_outages_and_points_to_the_longest(shop):
 def test_an_invalid_parameter_is_named(shop, field, value):
     response = shop.call("GET", f"/business-services/shop/history?{field}={value}")
     assert (response.status, response.json["field"]) == (400, field)
+
+
+def test_a_new_business_service_is_operational_on_its_first_day(shop):
+    zone = f"Etc/GMT{datetime.fromtimestamp(shop.now, UTC).hour - 12:+}".replace("+", "%2B")
+    shop.run_for(60)
+    yesterday, today = shop.get(f"/business-services/shop/history?days=2&timezone={zone}")
+    assert (yesterday["condition"], today["condition"]) == ("no_data", "operational")
