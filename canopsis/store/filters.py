@@ -1,6 +1,6 @@
 """Query filters that several API lists share, and their translation into match patterns."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Annotated
 
 import msgspec
@@ -38,12 +38,18 @@ class FactQuery(Query, frozen=True):
     """Filters on an entity's team, owner, parent and custom attributes (infos).
 
     For a collection that does not store these fields, ``entities/members.py`` resolves the filters to entities.
+    ``ids_by_word`` is not a parameter. It has the teams and people whose names are among the words of a search.
     """
 
     team: Teams = ()
     owner: Owners = ()
     parent: Parents = ()
     infos: Infos = msgspec.field(name=ANY_INFO, default=())
+    ids_by_word: Mapping[str, Sequence[str]] = msgspec.field(default_factory=dict)
+
+    def match_name(self, word: str, fields: Sequence[str]) -> list[Condition]:
+        """Return a pattern for each field, which matches the team or the person that a searched word names."""
+        return [{field: {"$in": sorted({word, *self.ids_by_word.get(word, ())})}} for field in fields]
 
     def selection(self) -> Selection:
         """Return these filters as a list of conditions on entities. If empty, it matches all. Raises InputError."""
@@ -75,13 +81,17 @@ class SubjectQuery(FactQuery, frozen=True):
     tag: Tags = None
     literal: Literally = False
 
-    def pattern(self, words: str, searched: Sequence[str]) -> Condition:
+    def pattern(
+        self, words: str, searched: Sequence[str], alternatives: Callable[[str], Iterable[Condition]] = lambda _word: ()
+    ) -> Condition:
         """Return a pattern for these filters, plus a search for ``words`` in the fields ``searched``.
 
+        ``alternatives`` returns other patterns that also count as finding a word.
         Raises InputError.
         """
         every = [name_pattern({"tags": tag}, literal=self.literal) for tag in self.tag or ()]
-        every += all_words(words, searched, literal=self.literal).get("$and", [])
+        text_pattern = all_words(words, searched, literal=self.literal, id_field="entity_id", alternatives=alternatives)
+        every += text_pattern.get("$and", [])
         pattern = name_pattern(names_of(self), literal=self.literal) | build_filter(
             state=self.state, entity_id=self.entity_id
         )

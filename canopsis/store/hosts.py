@@ -34,7 +34,7 @@ class HostQuery(TaggedQuery, frozen=True):
 
     problems: Annotated[bool | None, flag("Only hosts with, or without, a problem.")] = None
     root: Annotated[bool, flag("Only hosts that have no parent, and are the parent of others.")] = False
-    search: Annotated[str, words("Words to find in the name.")] = ""
+    search: Annotated[str, words("Words to find in the name, or the name of a team or an owner.")] = ""
 
 
 class FailingService(msgspec.Struct):
@@ -74,7 +74,8 @@ def listing(db: Store, query: HostQuery, scope: Scope | None) -> Page:
     paging = query.paging
     check_paging(paging)
     [(sort_field, direction), *_] = sort_order(paging.sort or _HOSTS.default_sort, _HOSTS)
-    filters = {name: getattr(query, name) for name in ("team", "owner", "parent", "infos", "tag", "search")}
+    shared_fields = ("team", "owner", "parent", "infos", "tag", "search", "ids_by_word")
+    filters = {name: getattr(query, name) for name in shared_fields}
     wanted = entities.scoped_filter(db, EntityQuery(type="component", **filters), scope)
     hosts = db[entities.COLLECTION]
 

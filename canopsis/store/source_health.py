@@ -16,6 +16,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import loss_entity_of_source
 from canopsis.core.events.event import Event
 from canopsis.core.health import LostFailure
+from canopsis.core.matching.search import split_text
 from canopsis.core.parameters import words
 from canopsis.core.source_health.observations import UNPROCESSED, Observation, Outcome, SourceName, SourceSample
 from canopsis.core.source_health.report import (
@@ -218,7 +219,7 @@ def listing(db: Store, query: SourceHealthQuery, now: float) -> Page:
         if record.source_id in registered or record.outcome in UNPROCESSED:
             by_source.setdefault(record.source_id, []).append(record)
 
-    searched = query.search.lower().split()
+    searched = split_text(query.search.lower())
     sources = [
         _describe(source_id, own, registered.get(source_id, {}), alarm=failing.get(source_id), scope=scope, now=now)
         for source_id, own in by_source.items()

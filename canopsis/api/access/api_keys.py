@@ -116,7 +116,9 @@ def list_keys(call: Call) -> Response:
 
 
 def list_own_keys(call: Call) -> Response:
-    return page_of(call.ask(accounts.keys, KeyQuery(user=call.user, paging=call.query.paging)))
+    return page_of(
+        call.ask(accounts.keys, KeyQuery(user=call.user, search=call.query.search, paging=call.query.paging))
+    )
 
 
 def create_key(call: Call) -> Response:

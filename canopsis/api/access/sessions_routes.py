@@ -53,7 +53,7 @@ def listing(call: Call) -> Response:
 
 @resource.get("/me/sessions", "List your own sessions.", own=True, query=OwnSessionQuery, answer=Session)
 def own_listing(call: Call) -> Response:
-    return _page(call, SessionQuery(user=call.user, paging=call.query.paging))
+    return _page(call, SessionQuery(user=call.user, search=call.query.search, paging=call.query.paging))
 
 
 @resource.delete(

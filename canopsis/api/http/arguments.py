@@ -34,7 +34,8 @@ _TEXT = replace(words("All filters as one query, such as `state:critical compone
 _PAGING = "paging"
 _LITERAL = "literal"
 _FILTERS_OR_TAGS = "filters_or_tags"
-_INTERNAL_FIELDS = (_PAGING, _FILTERS_OR_TAGS, "ids_in_problem_state")
+_IDS_BY_WORD = "ids_by_word"
+_INTERNAL_FIELDS = (_PAGING, _FILTERS_OR_TAGS, _IDS_BY_WORD, "ids_in_problem_state")
 
 
 class ThirdPartyQuery(msgspec.Struct, frozen=True):
@@ -112,6 +113,8 @@ def read(
         values |= {
             field: _with_ids(values[field], target, names) for field, target in _targets(kind) if field in values
         }
+        if _IDS_BY_WORD in kind.__struct_fields__ and search.TEXT_PARAMETER in values:
+            values[_IDS_BY_WORD] = names.find_in_words(search.split_text(values[search.TEXT_PARAMETER]))
     if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
         texts = values[known[search.NOT_PARAMETER]]
         values[known[search.NOT_PARAMETER]] = [

@@ -34,6 +34,9 @@ _TAG_PREFIXES = ("team", "owner", "parent", "assignee", "service", "severity")
 _NAME = r'\w+(?:\.(?:"[^"]*"|[^\s:"]+))?'
 # One leading hyphen negates a term. Two do not: ``--config`` is an ordinary word.
 _TOKEN = re.compile(rf'((?:-(?!-)|(?:not|NOT)\s+)?)((?:({_NAME}):)?(?:"([^"]*)"?|(\S+)))')
+_PHRASE_OR_WORD = re.compile(r'"([^"]*)"(?!\S)|(\S+)')
+_MAX_SLASHES = 3
+"""Only the first slashes of a word are tried as the one between a host and its service."""
 _ARGUMENT = re.compile(r"(-?)(?:(\w+\.)([^:]+):|(\w+:))?(.*)", re.DOTALL)
 _INTEGER = re.compile("0|-?[1-9][0-9]{0,17}")
 _NUMBERS: Mapping[str, Mapping[str, str]] = {
@@ -57,9 +60,9 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
             words = (plain if quoted is None else quoted).split(",")
             yield name, ",".join(_parameter_value(name, names[declared], word) for word in words)
         else:
-            rest.append(match[0].replace('"', ""))
-    if any(rest):
-        yield TEXT_PARAMETER, " ".join(filter(None, rest))
+            rest.append(match[0])
+    if rest:
+        yield TEXT_PARAMETER, " ".join(rest)
 
 
 def replace_values(text: str, replace: Callable[[str, str], str]) -> str:
@@ -97,7 +100,10 @@ def _parameter_value(name: str, parameter: Parameter, word: str) -> str:
     if name in ("from", "to") and has_unit(word):
         return f"-{word}"
     synonyms = _FLAGS if parameter.schema.get("type") == "boolean" else _NUMBERS.get(name, {})
-    return synonyms.get(word, word)
+    if word.lower() in synonyms:
+        return synonyms[word.lower()]
+    schema: Any = parameter.schema.get("items", parameter.schema)
+    return word.lower() if word.lower() in schema.get("enum", ()) else word
 
 
 def like(**names: str | None) -> dict[str, Any]:
@@ -146,14 +152,54 @@ def _either(patterns: list[dict[str, Any]]) -> dict[str, Any]:
     return patterns[0] if len(patterns) == 1 else {"$or": patterns}
 
 
-def all_words(text: str, fields: Collection[str], *, literal: bool = False) -> dict[str, Any]:
-    """Build a pattern that requires each word of ``text`` in one of ``fields``. ``literal`` disables wildcards."""
-    if literal:
-        tests = [{"$regex": re.escape(word), "$options": "i"} for word in text.split()]
-    else:
-        tests = [{"$word": word} for word in text.split() if word.strip("*")]
-    every = [{"$or": [{field: test} for field in fields]} for test in tests]
+def split_text(text: str) -> list[str]:
+    """Split the free text of a search into its words and its quoted phrases, which lose their quotes."""
+    parts = (word or " ".join(phrase.split()) for phrase, word in _PHRASE_OR_WORD.findall(text))
+    return [part for part in parts if part]
+
+
+def all_words(
+    text: str,
+    fields: Collection[str],
+    *,
+    literal: bool = False,
+    id_field: str = "",
+    alternatives: Callable[[str], Iterable[dict[str, Any]]] = lambda _word: (),
+) -> dict[str, Any]:
+    """Build a pattern that requires each word or quoted phrase of ``text`` in one of ``fields``.
+
+    Args:
+        literal: Take ``*`` as an ordinary character.
+        id_field: The field with an entity's id, in which a name such as ``host/service`` is searched.
+        alternatives: Returns other patterns that also count as finding a word.
+    """
+    every = []
+    for word in split_text(text):
+        if not literal and not word.strip("*"):
+            continue
+        # Quotes inside a word may be part of a pasted output, or may only enclose a value, as in env:"my lab".
+        spellings = filter(None, dict.fromkeys([word, word.replace('"', "")]))
+        choices = [{field: _contains(spelling, literal=literal)} for spelling in spellings for field in fields]
+        if id_field:
+            choices += [{id_field: _contains(spelling, literal=literal)} for spelling in _spellings_in_ids(word)]
+        every.append({"$or": [*choices, *alternatives(word)]})
     return {"$and": every} if every else {}
+
+
+def _contains(word: str, *, literal: bool) -> dict[str, str]:
+    if literal or " " in word:
+        # A browser shows a line break or several spaces as one space.
+        return {"$regex": r"\s+".join(map(re.escape, word.split())), "$options": "i"}
+    return {"$word": word}
+
+
+def _spellings_in_ids(word: str) -> list[str]:
+    """Return how a word with ``/`` or ``%`` may be written in an entity id, which escapes both within each name."""
+    if "/" not in word and "%" not in word:
+        return []
+    parts = word.replace("%", "%25").split("/")
+    places = range(1, min(len(parts), _MAX_SLASHES + 1))
+    return ["%2F".join(parts), *("%2F".join(parts[:place]) + "/" + "%2F".join(parts[place:]) for place in places)]
 
 
 def write(words: Collection[str]) -> str:

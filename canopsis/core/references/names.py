@@ -1,7 +1,7 @@
 """Finds an item by its id or by the name that screens show, in any letter case."""
 
 import unicodedata
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from functools import cached_property, lru_cache
 from typing import Any
@@ -15,6 +15,8 @@ TEAMS_OF_HOSTS, TEAMS_OF_ALERTS, INACTIVE_CONTACTS = "teams-of-hosts", "teams-of
 """Lists of names that ``Names`` loads like those of a kind."""
 
 MAX_SUGGESTIONS = 3
+
+_MAX_WORDS_IN_NAME = 8
 
 Items = Mapping[str, Mapping[str, Any]]
 """The documents of one kind, by id. Only their names are read."""
@@ -104,6 +106,19 @@ class Names:
         """Return the id that a text means, or the text itself if it means nothing or several things."""
         matches = self.find(target, text) if text else []
         return matches[0][1] if len(matches) == 1 else text
+
+    def find_in_words(self, words: Sequence[str]) -> dict[str, list[str]]:
+        """Find the complete names of teams and people among words. Return their ids and logins for each such word."""
+        ids_by_word: dict[str, list[str]] = {}
+        for start in range(len(words)):
+            for stop in range(start + 1, min(start + _MAX_WORDS_IN_NAME, len(words)) + 1):
+                name = " ".join(words[start:stop])
+                contacts = self.of(CONTACT).find_current(name)
+                logins = [self.of(CONTACT).items[contact].get("user") or contact for contact in contacts]
+                if ids := [*self.of(TEAM).find_current(name), *contacts, *logins]:
+                    for word in words[start:stop]:
+                        ids_by_word.setdefault(word, []).extend(ids)
+        return ids_by_word
 
     def resolve_team(self, text: str) -> str:
         return self.resolve(TEAM, text)

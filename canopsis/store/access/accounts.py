@@ -6,6 +6,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Annotated
 
+from canopsis.core.matching import pattern
+from canopsis.core.matching.search import all_words
 from canopsis.core.parameters import flag, text, words
 from canopsis.core.references.fields import ROLE, refers_to
 from canopsis.core.subject import entity_label
@@ -37,6 +39,8 @@ class OwnKeyQuery(Query, frozen=True):
     """A query for the current user's own API keys."""
 
     LIST = _LIST
+
+    search: Annotated[str, words("Words to find in the name, the user or the role.")] = ""
 
 
 class KeyQuery(OwnKeyQuery, frozen=True):
@@ -86,6 +90,7 @@ def keys(db: Store, query: KeyQuery) -> Page:
     having: Document = {"authkeys.0": {"$exists": True}} | build_filter(_id=query.user)
     with store_errors("reading users"):
         all_keys = [key for document in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(document)]
+    all_keys = list(filter(pattern.compile(all_words(query.search, ("id", "user", "role"))), all_keys))
     end = query.paging.skip + query.paging.limit
     more = query.paging.limit > 0 and end < len(all_keys)
     return Page(len(all_keys), all_keys[query.paging.skip : end], next=end if more else None)

@@ -13,10 +13,10 @@ from typing import Annotated, Any
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.core.parameters import moment, text
+from canopsis.core.parameters import moment, text, words
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, window
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, search, window
 
 COLLECTION = "audit"
 
@@ -62,6 +62,7 @@ class AuditQuery(Query, frozen=True):
     user: Annotated[str | None, text("Only actions of this user.")] = None
     right: Annotated[str | None, text("Only actions that needed this right, such as alarms:act.")] = None
     path: Annotated[str | None, text("Only actions on this API path.")] = None
+    search: Annotated[str, words("Words to find in the user, the right, the path, the reason or the address.")] = ""
     since: Annotated[float | None, moment("Only entries at this time or later.")] = msgspec.field(
         name="from", default=None
     )
@@ -87,7 +88,9 @@ def conclude(db: Store, entry_id: str, status: int, reason: str, facts: Mapping[
 def listing(db: Store, query: AuditQuery) -> Page:
     """Return a page of audit entries, newest first. Raises InputError, StoreError."""
     facts: Document = {"user": query.user, "right": query.right, "path": query.path}
-    page = fetch(db, _LIST, build_filter(**facts, at=window(date_of(query.since), date_of(query.until))), query.paging)
+    condition = build_filter(**facts, at=window(date_of(query.since), date_of(query.until)))
+    condition |= search(query.search, ("user", "right", "path", "reason", "address"))
+    page = fetch(db, _LIST, condition, query.paging)
     return replace(page, data=[_to_api(entry) for entry in page.data])
 
 

@@ -2,15 +2,17 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from typing import Annotated
 
 import msgspec
 from pymongo import ASCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
+from canopsis.core.parameters import words
 from canopsis.core.subject import entity_label
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch
+from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, search
 
 COLLECTION = "revoked_keys"
 
@@ -47,6 +49,8 @@ class RevokedKeyQuery(Query, frozen=True):
 
     LIST = _LIST
 
+    search: Annotated[str, words("Words to find in the name, the user or the sources.")] = ""
+
 
 def update(db: Store, session: ClientSession, *, revoked: Sequence[RevokedKey], added: Collection[str]) -> None:
     """Store newly revoked keys, and forget the hashes that somebody has put to use again."""
@@ -64,7 +68,7 @@ def find_watched(db: Store, sha256: str) -> RevokedKey | None:
 
 def listing(db: Store, query: RevokedKeyQuery) -> Page:
     """Return a page of the watched keys, without their hashes. Raises InputError, StoreError."""
-    page = fetch(db, _LIST, {"is_watched": True}, query.paging)
+    page = fetch(db, _LIST, {"is_watched": True} | search(query.search, ("name", "user", "sources")), query.paging)
     return replace(page, data=list(map(_to_api, page.data)))
 
 

@@ -5,10 +5,10 @@ from typing import Annotated
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from canopsis.core.parameters import text
+from canopsis.core.parameters import text, words
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, build_filter, fetch
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, fetch, search
 
 COLLECTION = "sessions"
 
@@ -26,6 +26,8 @@ class OwnSessionQuery(Query, frozen=True):
     """A query for the current user's own sessions."""
 
     LIST = Listing(COLLECTION, {"created": "created"}, "-created")
+
+    search: Annotated[str, words("Words to find in the user, the address or the browser.")] = ""
 
 
 class SessionQuery(OwnSessionQuery, frozen=True):
@@ -49,7 +51,8 @@ def find(db: Store, token_sha256: str) -> Document | None:
 
 def listing(db: Store, query: SessionQuery) -> Page:
     """Return a page of the active sessions, newest first. Raises InputError, StoreError."""
-    page = fetch(db, query.LIST, build_filter(user=query.user) | _ALIVE, query.paging)
+    condition = build_filter(user=query.user) | search(query.search, ("user", "address", "browser"))
+    page = fetch(db, query.LIST, condition | _ALIVE, query.paging)
     return replace(page, data=list(map(_to_api, page.data)))
 
 

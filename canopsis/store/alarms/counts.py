@@ -11,6 +11,7 @@ from canopsis.core.facts import INFOS, is_info_name
 from canopsis.core.parameters import ANY_KEY, PRINTABLE, text
 from canopsis.store import alarms
 from canopsis.store.alarms import HANDLED_BY, AlarmQuery
+from canopsis.store.alarms.worst_states import SHOWN_STATE
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, sort_order, value_of
@@ -93,9 +94,10 @@ def _group_stages(query: GroupQuery) -> list[Document]:
     unmarked = [{"$lte": [f"${name}", None]} for name in HANDLED_BY]
     is_unhandled = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
     # When grouped alarms are hidden, their cause takes the worst state among them.
-    states = ("$state", "$followers.state") if query.fold else ("$state",)
+    states = (SHOWN_STATE, "$followers.state") if query.fold else (SHOWN_STATE,)
     badness = {"$max": {"$max": [{"$indexOfArray": [_BY_SEVERITY, state]} for state in states]}}
-    first = {"_id": value_of(query.by), "count": {"$sum": 1}, "unhandled": {"$sum": is_unhandled}, "badness": badness}
+    value = SHOWN_STATE if query.by == "state" else value_of(query.by)
+    first = {"_id": value, "count": {"$sum": 1}, "unhandled": {"$sum": is_unhandled}, "badness": badness}
     # Compare as strings, because a search does not distinguish the number 3 from "3" either.
     texts = {"$setUnion": [{"$map": {"input": as_list("$_id"), "in": {"$toString": "$$this"}}}]}
     sums = {"count": {"$sum": "$count"}, "unhandled": {"$sum": "$unhandled"}, "badness": {"$max": "$badness"}}

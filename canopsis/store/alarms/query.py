@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Annotated, Literal, get_args
 
 import msgspec
@@ -21,11 +22,13 @@ from canopsis.store.alarms.collection import (
     ALARM_LIST,
     UNNOTIFIED,
 )
+from canopsis.store.alarms.worst_states import derive_worst_state
 from canopsis.store.filters import SubjectQuery, of_facts
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import build_filter, condition_of, window
 
-SEARCHED = (*subject.ALL, "output")
+SEARCHED = (*subject.ALL, "output", "alerts.output", "business_service.name")
+_PEOPLE_AND_TEAMS = ("team", "owner", "assignee.name", "ack.author")
 
 HANDLED_BY = ("ack", "snooze", "cancel", "maintenance", "pending_until")
 """An alarm that is not OK counts as unhandled unless one of these fields is set."""
@@ -110,7 +113,7 @@ def condition(query: AlarmQuery, folded: Collection[str] | None = None) -> Condi
 
     Grouped alarms are hidden only if the ids of their causes are passed as ``folded``.
     """
-    return condition_of(_visible_pattern(query, folded))
+    return derive_worst_state(condition_of(_visible_pattern(query, folded)))
 
 
 def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condition:
@@ -118,16 +121,23 @@ def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condi
 
 
 def _pattern(query: AlarmQuery) -> Condition:
-    conditions = build_filter(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
-    return conditions | (
-        {"$nor": [_filter_pattern(exclusion) for exclusion in query.excluded]} if query.excluded else {}
-    )
+    is_open = None if query.show == "all" else query.show == "open"
+    conditions = build_filter(open=is_open) | _filter_pattern(query, query.show)
+    exclusions = [_filter_pattern(exclusion, query.show) for exclusion in query.excluded]
+    return conditions | ({"$nor": exclusions} if exclusions else {})
 
 
-def _filter_pattern(query: AlarmQuery) -> Condition:
-    conditions = query.pattern(query.search, SEARCHED) | build_filter(
-        status=query.status, created=window(query.since, query.until)
-    )
+def _match_word(query: AlarmQuery, word: str) -> list[Condition]:
+    """Return the patterns that find an alarm by a whole word: its short name, its team or one of its people."""
+    short_names = [{"display_name": word.upper()}] if DISPLAY_NAME.fullmatch(word.upper()) else []
+    return [*short_names, *query.match_name(word, _PEOPLE_AND_TEAMS)]
+
+
+def _filter_pattern(query: AlarmQuery, show: Show) -> Condition:
+    """Return the pattern for a query's filters. A resolved alarm is found by its worst state, as lists show it."""
+    searched = SEARCHED if show == "open" else (*SEARCHED, "initial_output")
+    conditions = query.pattern(query.search, searched, partial(_match_word, query))
+    conditions |= build_filter(status=query.status, created=window(query.since, query.until))
     conditions |= build_filter(resolved=window(query.resolved_from, None))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
@@ -142,8 +152,11 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
     if query.window is not None:
         conditions["maintenance.window"] = like(window=query.window)["window"]
     every = [*conditions.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    if query.state is not None and show != "open":
+        states = conditions.pop("state")
+        every.append({"$or": [{"open": True, "state": states}, {"open": False, "$and": [{"worst_state": states}]}]})
     for either in query.filters_or_tags:
-        by_filter = [] if either.filter is None else [_filter_pattern(either.filter)]
+        by_filter = [] if either.filter is None else [_filter_pattern(either.filter, show)]
         every.append({"$or": [*by_filter, build_filter(tags=either.tags)]})
     if query.assignee:
         every.append(any_of("assignee.name", query.assignee))

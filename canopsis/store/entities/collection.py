@@ -8,7 +8,7 @@ increment ``rev``, so that a periodic job publishes the change (``entities/timer
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from sys import intern
 from typing import Annotated, Any, get_args
 
@@ -29,7 +29,7 @@ from canopsis.core.facts import (
     parent_host_names,
 )
 from canopsis.core.health import SilentSource
-from canopsis.core.matching.search import name_pattern
+from canopsis.core.matching.search import all_words, name_pattern
 from canopsis.core.parameters import choice, flag, text, words
 from canopsis.core.subject import EntityType, names_in
 from canopsis.store.entities import members
@@ -46,7 +46,6 @@ from canopsis.store.mongo.query import (
     condition_of,
     fetch,
     restrict_to_scope,
-    search,
 )
 
 COLLECTION = members.ENTITIES
@@ -141,7 +140,7 @@ class EntityQuery(TaggedQuery, frozen=True):
     enabled: Annotated[bool | None, flag("Only what is, or is not, enabled.")] = None
     silent: Annotated[bool | None, flag("Only what is, or is not, silent.")] = None
     origin: Annotated[str | None, text("Only what the imports of this origin list.")] = None
-    search: Annotated[str, words("Words to find in the id.")] = ""
+    search: Annotated[str, words("Words to find in the id, or the name of a team or an owner.")] = ""
     literal: Literally = False
 
 
@@ -161,7 +160,10 @@ def scoped_filter(db: Store, query: EntityQuery, scope: Scope | None) -> Conditi
     ids = [parent if parent.startswith(KINDS) else id_of(parent) for parent in query.parent] if is_by_id else None
     condition = build_filter(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
     condition |= condition_of(name_pattern({"name": query.name, "component": query.component}, literal=query.literal))
-    condition |= search(query.search, ("_id",), literal=query.literal)
+    by_name = partial(query.match_name, fields=("team", "owner"))
+    condition |= condition_of(
+        all_words(query.search, ("_id",), literal=query.literal, id_field="_id", alternatives=by_name)
+    )
     if query.silent is not None:
         condition["silent_since"] = {"$gt": 0} if query.silent else None
     if query.enabled is not None:

@@ -335,9 +335,9 @@ def _translate(field: str, wanted: object) -> object:
     return wanted
 
 
-def search(text: str, fields: Sequence[str], *, literal: bool = False) -> Condition:
+def search(text: str, fields: Sequence[str], *, literal: bool = False, id_field: str = "") -> Condition:
     """Return a filter that requires each word of ``text`` in one of ``fields``, ignoring case. ``*`` is a wildcard."""
-    return condition_of(all_words(text, fields, literal=literal))
+    return condition_of(all_words(text, fields, literal=literal, id_field=id_field))
 
 
 def _page_with_total(db: Store, collection: str, condition: Condition, paging: Paging, count_on_page: int) -> Page:

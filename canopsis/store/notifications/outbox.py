@@ -20,13 +20,13 @@ from pymongo.errors import DuplicateKeyError
 from canopsis.core.alarms.alerts import read_alerts
 from canopsis.core.notifications.messages.message import Attachment, DigestItem
 from canopsis.core.notifications.paging.outgoing import change_id, notification_id
-from canopsis.core.parameters import choice, moment, text
+from canopsis.core.parameters import choice, moment, text, words
 from canopsis.core.structs import prepare
 from canopsis.store.entities import members
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Insert, Operation, Update
-from canopsis.store.mongo.query import Listing, Page, build_filter, date_of, fetch, window
+from canopsis.store.mongo.query import Listing, Page, build_filter, date_of, fetch, search, window
 
 COLLECTION = "notifications"
 
@@ -171,6 +171,7 @@ class NotificationQuery(TaggedQuery, frozen=True):
     digest: Annotated[str | None, text("Only notifications included in this digest.")] = None
     alarm_id: Annotated[str | None, text("Only notifications of this alarm.")] = None
     entity_id: Annotated[str | None, text("Only notifications of this entity.")] = None
+    search: Annotated[str, words("Words to find in the subject, the receiver, the rule or the reason.")] = ""
     since: Annotated[float | None, moment("Only notifications created at this time or later.")] = msgspec.field(
         name="from", default=None
     )
@@ -474,6 +475,7 @@ def listing(db: Store, query: NotificationQuery) -> Page:
     names = {"state": query.state, "rule": query.rule, "alarm_id": query.alarm_id, "entity_id": query.entity_id}
     created = window(date_of(query.since), date_of(query.until))
     condition = build_filter(**names, receiver=query.receiver, digest=query.digest, created=created)
+    condition |= search(query.search, ("subject", "receiver", "rule", "reason", "entity_id"), id_field="entity_id")
     return fetch(db, _LIST, condition, members.narrow_scope(db, query))
 
 

@@ -8,13 +8,13 @@ import msgspec
 from pymongo import IndexModel
 from pymongo.errors import DuplicateKeyError
 
-from canopsis.core.parameters import choice, text
+from canopsis.core.parameters import choice, text, words
 from canopsis.core.runbooks.guards import DAY, STARTS_PERIOD
 from canopsis.core.runbooks.run import ACTIVE_STATES, AUTOMATIC, RUN_STATES, Run
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document, Operation, Update
-from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, search
 
 COLLECTION = "runs"
 
@@ -51,11 +51,13 @@ class RunQuery(Query, frozen=True):
     runbook: Annotated[str | None, text("Only the runs of this runbook.")] = None
     host: Annotated[str | None, text("Only this host.")] = None
     state: Annotated[str | None, choice("Only the runs in this state.", RUN_STATES)] = None
+    search: Annotated[str, words("Words to find in the name of the runbook, the host or the service.")] = ""
 
 
 def listing(db: Store, query: RunQuery) -> Page:
     """Return a page of runs without their output, newest first. Raises InputError, StoreError."""
     condition = build_filter(alarm_id=query.alarm_id, runbook=query.runbook, host=query.host, state=query.state)
+    condition |= search(query.search, ("name", "runbook", "entity_id"), id_field="entity_id")
     return fetch(db, _LIST, condition, query.paging)
 
 

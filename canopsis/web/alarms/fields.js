@@ -33,8 +33,14 @@ export const FLAGS = {
   assigned: (alarm) => alarm.assignee,
 };
 
+/**
+ * Returns the state that an alarm's row shows, which is the worst one if the alarm is resolved.
+ * @param {Row} alarm @returns {number}
+ */
+export const shownState = (alarm) => alarm.worst_state || alarm.state;
+
 /** @type {Record<string, (alarm: Row) => unknown>} those that an alarm has under another name */
-const ELSEWHERE = { acked_by: (alarm) => alarm.ack?.author, assignee: (alarm) => alarm.assignee?.name, tag: (alarm) => alarm.tags, parent: (alarm) => alarm.parents };
+const ELSEWHERE = { state: shownState, acked_by: (alarm) => alarm.ack?.author, assignee: (alarm) => alarm.assignee?.name, tag: (alarm) => alarm.tags, parent: (alarm) => alarm.parents };
 
 /**
  * Returns what reads the values of a field as texts.

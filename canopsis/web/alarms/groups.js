@@ -6,7 +6,7 @@ import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { RANK, State } from "../ui/format.js";
 import { stateOf } from "./causes/folding.js";
-import { infosOf, isHeld, isUnhandled, reader, titleOf } from "./fields.js";
+import { infosOf, isHeld, isUnhandled, reader, shownState, titleOf } from "./fields.js";
 
 /** @typedef {import("./list.js").Row} Row */
 /**
@@ -60,7 +60,7 @@ export function linesOf(rows, { places, gone, closed, folds }) {
     if (gone.has(row._id)) continue;
     group.ids.push(row._id);
     group.unhandled += Number(isUnhandled(row));
-    const state = folds ? stateOf(row) : row.state;
+    const state = folds ? stateOf(row) : shownState(row);
     if (!isHeld(row) && (RANK[state] ?? 0) > (RANK[group.state] ?? 0)) group.state = state;
   }
   return lines;

@@ -5,6 +5,7 @@ import { follow } from "../base/route.js";
 import { t } from "../base/text.js";
 import { open } from "../ui/dialog.js";
 import { State } from "../ui/format.js";
+import { asSearchText } from "../ui/query.js";
 import { SOURCES, searchDirectory, searchList, searchManual, searchScreens } from "./sources.js";
 
 /** @typedef {import("../base/route.js").Screen} Screen */
@@ -74,7 +75,7 @@ function Finder({ allowed, close }) {
   const [typed, setTyped] = useState("");
   const [chosenKey, setChosenKey] = useState("");
   const [isSubmitted, setSubmitted] = useState(false);
-  const text = typed.trim();
+  const text = asSearchText(typed);
   const remote = useRemoteGroups(allowed, text);
   const people = text ? searchDirectory(directory, allowed, text) : [];
   const groups = [searchScreens(allowed, text), ...remote.slice(0, -1), ...people, ...remote.slice(-1)];
@@ -112,9 +113,9 @@ function Finder({ allowed, close }) {
     html`<div key=${group.title} role="group" aria-label=${t(group.title)}><p aria-hidden="true">${t(group.title)}</p>${group.results.map(option)}</div>`;
   const count = results.length
     ? t("{count} result|{count} results", { count: results.length })
-    : t("Nothing matches. Change or clear the search.");
+    : !groups.some((group) => group?.error) && t("Nothing matches. Change or clear the search.");
   return html`<div class="finder">
-    <input role="combobox" autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} enterkeyhint="go" maxlength="100"
+    <input role="combobox" autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} enterkeyhint="go"
       aria-label=${t("Find anything")} placeholder=${t("A host, alarm, person, setting or topic")} aria-autocomplete="list" aria-controls=${id}
       aria-expanded=${results.length > 0} aria-activedescendant=${results.length ? `${id}-${active}` : undefined}
       value=${typed} onInput=${onInput} onKeyDown=${onKey} />

@@ -1,10 +1,12 @@
 /** What Ctrl-K searches. Items come from the API's own lists, which apply the user's rights and scope. */
 import { address, get } from "../base/api.js";
 import { teamName } from "../base/directory.js";
+import { operation } from "../base/document.js";
 import { link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { SECTIONS } from "../screens.js";
-import { nameOf } from "../ui/format.js";
+import { nameOf, totalOf } from "../ui/format.js";
+import { fromClipboard, read } from "../ui/query.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {import("../base/route.js").Screen} Screen */
@@ -21,6 +23,7 @@ export const SOURCES = {
   hosts: ({ _id, name, team }) => ({ item: _id, name, note: teamName(team) }),
   "business-services": describeItem,
   alarms: ({ _id, entity_id, output, state }) => ({ item: _id, name: nameOf(entity_id), note: output, state }),
+  entities: ({ _id }) => ({ item: _id, name: nameOf(_id) }),
   incidents: ({ _id, title, lead }) => ({ item: _id, name: title, note: lead }),
   "notification-rules": describeItem,
   runbooks: describeItem,
@@ -45,7 +48,7 @@ const simplify = (text) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerC
  * @param {Result[]} results @param {string} text
  */
 function selectMatches(results, text) {
-  const words = simplify(text).split(/\s+/);
+  const words = simplify(text).replaceAll('"', "").split(/\s+/);
   const hasWords = (/** @type {string} */ candidate) => words.every((word) => simplify(candidate).includes(word));
   return results
     .filter(({ name, note = "" }) => hasWords(`${name} ${note}`))
@@ -90,14 +93,19 @@ export function searchDirectory({ contacts, users, teams, rotas, receivers }, al
 
 /** @param {Screen} screen one of `SOURCES` @param {string} text @param {AbortSignal} signal @returns {Promise<Result[]>} */
 export async function searchList(screen, text, signal) {
+  // The inventory adds only the services, which are named `host/service`.
+  if (screen.name === "entities" && !text.includes("/")) return [];
+  const parameters = operation("GET", screen.path)?.parameters ?? [];
+  // Only alarms have filters that people know by heart, such as `state:critical`.
+  const filter = screen.name === "alarms" ? read(fromClipboard(text, parameters), parameters) : { search: text };
   // By name, web1 comes before web10.
   const sort = screen.name === "hosts" ? "name" : "";
-  const { data, total } = await get(screen.path, { search: text, sort, limit: MAX_RESULTS }, signal);
-  const results = /** @type {Item[]} */ (data)
+  const page = await get(screen.path, { ...filter, sort, limit: MAX_RESULTS }, signal);
+  const results = /** @type {Item[]} */ (page.data)
     .map(SOURCES[screen.name])
     .map(({ item, ...shown }) => ({ ...shown, href: link({ screen: screen.name, item }) }));
-  const all = { name: t("Show all {count}", { count: total }), href: link({ screen: screen.name, search: text }) };
-  return total > results.length ? [...results, all] : results;
+  const all = { name: t("Show all {count}", { count: totalOf(page) }), href: link({ screen: screen.name, ...filter }) };
+  return page.next || page.total > results.length ? [...results, all] : results;
 }
 
 /** @type {Result[] | undefined} */

@@ -172,6 +172,9 @@ function typedValue(schema, { kind, given }, field) {
   if (kind === "any") return value.read(given);
   if (kind === WHOLE) return source.parse(given, field);
   if (kind === "number") return numberOf(given, field);
+  // A copied name often has a space around it.
+  const isName = field === "id" || Boolean(schema["x-ref"]);
+  if (!schema.writeOnly && given !== given.trim() && (isName || (schema.pattern && !new RegExp(schema.pattern).test(given)))) return given.trim();
   return schema.enum || schema.default !== "" ? value.read(given, schema.enum ? schema : { type: "string" }) : given;
 }
 

@@ -79,14 +79,14 @@ function Tiles({ report: { current, previous, trends = {} }, alarms }) {
       alarms({ acked: "true" }),
       trends.median_to_acknowledge,
     ],
-    [t("Median time to recover"), (each) => duration(each.time_to_recover.median), alarms({ state: "0" }), trends.median_to_recover],
+    [t("Median time to recover"), (each) => duration(each.time_to_recover.median), alarms({ status: "0" }), trends.median_to_recover],
     [
       t("Never acknowledged"),
       (each) => t("{part} of {total}", { part: number(each.never_acknowledged), total: number(each.incidents) }),
       { ...incidents, acked: "false" },
       trends.never_acknowledged,
     ],
-    [t("Alarms healed untouched"), (each) => share(each.healed_untouched, each.alarms), alarms({ state: "0", acked: "false" })],
+    [t("Alarms healed untouched"), (each) => share(each.healed_untouched, each.alarms), alarms({ status: "0", acked: "false" })],
     [t("Pages"), (each) => count(each.pages), sent, trends.pages],
   ];
   return html`<div class="tiles">${tiles.map(

@@ -50,6 +50,12 @@ export function momentOf(name, value) {
   return typeof value === "string" && DATE.test(value) ? Date.parse(value) / 1000 : null;
 }
 
+/**
+ * Returns the total of a list. A count that ran out of time is only a lower bound, so it is never shown as zero.
+ * @param {{total: number, exact?: boolean}} page
+ */
+export const totalOf = ({ total, exact }) => (exact !== false ? number(total) : total ? `${number(total)}+` : "?");
+
 /** @param {string} id @returns {string} the names in an id, as in `web1/disk` */
 export const nameOf = (id) => id.slice(id.indexOf(":") + 1).replace(/%2F|%25/g, decodeURIComponent);
 

@@ -24,7 +24,7 @@ export function Login() {
     const { username, password } = event.currentTarget.elements;
     setBusy(true);
     try {
-      await logIn(username.value, password.value);
+      await logIn(username.value.trim(), password.value);
       loginNotice.set("");
     } catch (error) {
       if (!(error instanceof Problem)) throw error;

@@ -13,6 +13,8 @@ import { STATES, STATUSES } from "./format.js";
 const PAGING = ["limit", "start", "after", "sort", "search", "q"];
 /** The parameter for what is left out. */
 const NOT = "not";
+/** The longest free text that the API accepts. */
+const MAX_TEXT = 200;
 /** @type {Record<string, string>} what other tools call a parameter */
 const OTHER_NAMES = { host: "component", service: "resource", severity: "state", since: "from", until: "to" };
 /** @type {Record<string, string>} the names that the console writes */
@@ -64,9 +66,39 @@ const wordOf = (name, value) => ({ true: "yes", false: "no" })[value] ?? NUMBERE
 /** @param {Parameter} parameter @param {string} word */
 function valueOf({ name, schema }, word) {
   if (/^(from|to)$/.test(name) && /^([0-9.]+ ?[a-z]+ ?)+$/i.test(word)) return `-${word}`;
-  if (schema.type === "boolean") return word === "yes" ? "true" : word === "no" ? "false" : word;
-  const place = NUMBERED[name]?.indexOf(word) ?? -1;
-  return place >= 0 ? String(place) : word;
+  const values = schema.type === "boolean" ? ["true", "false"] : (schema.enum ?? schema.items?.enum ?? []).map(String);
+  const spellings = (/** @type {string} */ value) => [wordOf(name, value), t(wordOf(name, value))].map((spelling) => spelling.toLowerCase());
+  return values.find((/** @type {string} */ value) => spellings(value).includes(word.toLowerCase())) ?? word;
+}
+
+/**
+ * Returns free text as the API accepts it. Copied text can have tabs and non-breaking spaces, and can be too long.
+ * @param {string} text
+ */
+export function asSearchText(text) {
+  const words = text.replace(/[\s\p{C}]+/gu, " ").trim();
+  if (words.length <= MAX_TEXT) return words;
+  const lastSpace = words.lastIndexOf(" ", MAX_TEXT);
+  return words.slice(0, lastSpace > 0 ? lastSpace : MAX_TEXT);
+}
+
+/**
+ * Returns free text with quotes around each word that `read` would take as a negation or a filter.
+ * @param {string} text @param {Parameter[]} parameters
+ */
+function quoteOperators(text, parameters) {
+  const isOperator = (/** @type {string} */ word) => !word.includes('"') && !read(`${word} next`, parameters).search?.startsWith(word);
+  return text.replace(/"[^"]*"(?!\S)|\S+/g, (word) => (isOperator(word) ? `"${word}"` : word));
+}
+
+/**
+ * Returns pasted text as a search. In an output such as "nginx is not running" or "at -5 °C", nothing is a negation.
+ * @param {string} text @param {Parameter[]} parameters
+ */
+export function fromClipboard(text, parameters) {
+  const { search, not: excluded = "", ...filters } = read(text, parameters);
+  const isSearch = Object.keys(filters).length > 0 || !search || /(^|\t)\w+:\S/.test(excluded);
+  return isSearch || !/\s(not\s|NOT\s|-\d)/.test(text) ? text : quoteOperators(text, parameters);
 }
 
 /**
@@ -87,9 +119,9 @@ export function read(text, parameters) {
     else if (parameter && !excludes) {
       const values = (quoted ?? plain ?? "").split(",").map((each) => valueOf(parameter, each));
       add(parameter.name, values.join(","), valuesOf(parameter).length ? "," : "\t");
-    } else words.push(whole.replaceAll('"', ""));
+    } else words.push(whole);
   }
-  const search = words.filter(Boolean).join(" ");
+  const search = asSearchText(words.join(" "));
   return search ? { ...filter, search } : filter;
 }
 
@@ -101,7 +133,7 @@ export function write(filter, parameters) {
   const given = named(parameters).flatMap((each) => Object.keys(filter)
     .filter((name) => filter[name] && name.replace(/\..*/, ANY_KEY) === each.name).map((name) => ({ ...each, name })));
   const found = given.flatMap((each) => (filter[each.name] ?? "").split("\t").map((value) => token(each, value)));
-  return [...found, filter.search ?? ""].filter(Boolean).join(" ");
+  return [...found, quoteOperators(filter.search ?? "", parameters)].filter(Boolean).join(" ");
 }
 
 /**

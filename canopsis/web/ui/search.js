@@ -1,7 +1,7 @@
 /** The search field. */
 import { html, useId, useLayoutEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
-import { read, suggestions, write } from "./query.js";
+import { fromClipboard, read, suggestions, write } from "./query.js";
 
 /** @typedef {import("../base/document.js").Parameter} Parameter */
 
@@ -44,6 +44,15 @@ export function Search({ parameters, filter, change, seen = () => [] }) {
     event.preventDefault();
     act();
   };
+  const paste = (/** @type {ClipboardEvent} */ event) => {
+    const copied = event.clipboardData?.getData("text") ?? "";
+    const wanted = fromClipboard(copied, parameters);
+    if (wanted === copied) return;
+    event.preventDefault();
+    const input = field.current;
+    input.setRangeText(wanted.replace(/\s+/g, " "), input.selectionStart, input.selectionEnd, "end");
+    setText(input.value);
+  };
   // Only a phone shows this button. Its style sheet hides the search and the other filters until the button is expanded.
   const filterCount = Object.values(filter).filter(Boolean).length;
   return html`<button class="filter-toggle" aria-expanded=${isExpanded} onClick=${() => setExpanded(!isExpanded)}>
@@ -51,7 +60,7 @@ export function Search({ parameters, filter, change, seen = () => [] }) {
   <div class="search" role="search">
     <input ref=${field} type="search" role="combobox" aria-label=${t("Search")} aria-autocomplete="list" aria-expanded=${found.length > 0}
       aria-controls=${id} aria-activedescendant=${at >= 0 ? `${id}-${at}` : undefined} placeholder=${t("Search: words, or name:value")}
-      autocomplete="off" spellcheck="false" value=${text} onKeyDown=${press} onFocus=${() => setOpen(true)} onBlur=${() => setOpen(false)}
+      autocomplete="off" spellcheck="false" value=${text} onKeyDown=${press} onPaste=${paste} onFocus=${() => setOpen(true)} onBlur=${() => setOpen(false)}
       onInput=${(/** @type {any} */ event) => (setText(event.currentTarget.value), setAt(-1), setOpen(true))} />
     <kbd aria-hidden="true">/</kbd>
     <ul id=${id} role="listbox" aria-label=${t("Suggestions")} hidden=${!found.length}>

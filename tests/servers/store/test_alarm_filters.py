@@ -5,6 +5,7 @@ import pytest
 from canopsis.api.http.arguments import read_object
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.entities.scope import Scope
+from canopsis.core.references.names import Names
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import counts as groups
@@ -165,3 +166,74 @@ def test_reading_an_alarm_by_display_name_includes_its_archived_steps(store):
     by_name = alarms.get_with_steps(store, alarm["display_name"])
     assert len(by_name["steps"]) > len(alarms.get(store, alarm["_id"])["steps"])
     assert by_name == alarm
+
+
+def test_a_resolved_alarm_is_found_and_counted_by_the_worst_state_that_its_row_shows(store):
+    site = Clockwork(store)
+    histories = {"critical": [1, 2, 1], "unknown": [3, 1], "warning": [1], "archived": [2, *[1, 3] * MAX_INLINE_STEPS]}
+    for host, states in histories.items():
+        for state in (*states, 0):
+            site.check(state, f"{host}/disk", output=f"level{state}")
+            site.wait(1)
+    site.wait(3600)
+    site.check(1, "open/disk")
+    rows = alarms.listing(store, read_object(alarms.AlarmQuery, {"show": "all"}, 0.0)).data
+    expected = {
+        "show:resolved state:critical": {"critical", "archived"},
+        "show:resolved state:ok": set(),
+        "show:all state:warning": {"warning", "open"},
+        "show:all severity:unknown": {"unknown"},
+        "show:all -state:critical,warning": {"unknown"},
+        "show:resolved level3": {"unknown"},
+    }
+    for text, hosts in expected.items():
+        query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
+        assert {alarm["component"] for alarm in alarms.listing(store, query).data} == hosts, text
+        assert {alarm["component"] for alarm in rows if alarms.compile_matcher(query)(alarm)} == hosts, text
+    counts = groups.listing(store, read_object(groups.GroupQuery, {"show": "all", "by": "state"}, 0.0)).data
+    assert {row["value"]: row["count"] for row in counts} == {"1": 2, "2": 2, "3": 1}
+
+
+SHOWN = {
+    "slash": {
+        "entity_id": "resource:web1/%2Fvar",
+        "component": "web1",
+        "resource": "/var",
+        "display_name": "ABCD-EF23",
+    },
+    "crew": {"entity_id": "resource:web2/disk", "team": "t42", "output": 'unit="a b" is\n  not running'},
+    "acked": {"ack": MARK | {"author": "alee"}, "output": "running is not allowed", "tags": ["env:my lab"]},
+    "several": {"alerts": [{"output": "replica lags"}], "business_service": {"name": "Web shop"}},
+}
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("web1//var", "slash"),
+        ("WEB2/disk", "crew"),
+        ("web1/disk", ""),
+        ("abcd-ef23", "slash"),
+        ("abcd", ""),
+        ("storage crew", "crew"),
+        ('"Storage Crew" running', "crew"),
+        ("storage", ""),
+        ("Ann Lee", "acked"),
+        ('"is not running"', "crew"),
+        ('unit="a b"', "crew"),
+        ('env:"my lab"', "acked"),
+        ("replica lags", "several"),
+        ("Web shop", "several"),
+        ("state:Critical acked:Yes", "acked"),
+    ],
+)
+def test_an_alarm_is_found_by_what_the_console_shows_of_it(store, text, expected):
+    items = {"team": {"t42": {"name": "Storage Crew"}}, "contact": {"ann": {"name": "Ann Lee", "user": "alee"}}}
+    usual = {"open": True, "state": 2, "status": 1, "created": 1.0}
+    stored = [
+        usual | {"_id": name, "entity_id": f"component:{len(name)}{name[0]}"} | own for name, own in SHOWN.items()
+    ]
+    store.alarms.insert_many(stored)
+    query = read_object(alarms.AlarmQuery, {"q": text}, 0.0, names=Names(items.__getitem__))
+    assert [alarm["_id"] for alarm in alarms.listing(store, query).data] == expected.split()
+    assert [alarm["_id"] for alarm in stored if alarms.compile_matcher(query)(alarm)] == expected.split()

@@ -1,6 +1,6 @@
 /** Which alarms stand behind the line of their cause. The list knows them all, and folds as the API's `fold` does. */
 import { RANK } from "../../ui/format.js";
-import { isHeld, isUnhandled } from "../fields.js";
+import { isHeld, isUnhandled, shownState } from "../fields.js";
 
 /** @typedef {import("../list.js").Row} Row */
 
@@ -27,7 +27,7 @@ export const isSimilar = (alarm) => alarm.cause?.by === "field";
  */
 export function stateOf(alarm) {
   const behind = leads(alarm) ? alarm.followers.state : 0;
-  return (RANK[behind] ?? 0) > (RANK[alarm.state] ?? 0) ? behind : alarm.state;
+  return (RANK[behind] ?? 0) > (RANK[alarm.state] ?? 0) ? behind : shownState(alarm);
 }
 
 /**
