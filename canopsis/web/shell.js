@@ -16,6 +16,7 @@ import { BottomBar, MainMenu, ScreenPicker, SectionMenu } from "./navigation.js"
 import { syncThisDevice } from "./push/subscription.js";
 import { SCREENS } from "./screens.js";
 import { Dialog } from "./ui/dialog.js";
+import { FailedReadsBanner } from "./ui/failed_reads.js";
 import { ManualLink } from "./ui/manual_link.js";
 import { Menu } from "./ui/menu.js";
 import { Loading } from "./ui/placeholder.js";
@@ -66,7 +67,7 @@ export function Shell() {
     <div class="workspace">${!state.board && !isPhone && html`<${SectionMenu} allowed=${open} current=${shown} />`}
       <div class="view">${View ? html`<${View} key=${shown.name} screen=${shown} />` : html`<${Loading} />`}</div></div>
     ${!state.board && isPhone && html`<${BottomBar} allowed=${open} current=${shown} />`}
-    <${Dialog} /><${Toast} />`;
+    <${FailedReadsBanner} /><${Dialog} /><${Toast} />`;
 }
 
 /** A phone starts on My paging. A user who cannot have a contact starts on their role's view, or else on the overview. */

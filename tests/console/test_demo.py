@@ -262,7 +262,7 @@ def test_the_overview_says_when_any_of_its_figures_cannot_be_read(browser, site)
         visitor.log_in()
         visitor.page.route(re.compile("unnotified=true"), lambda route: route.abort())
         visitor.open("screen=overview")
-        expect(visitor.page.locator(".overview").get_by_role("alert")).to_contain_text("out of date")
+        expect(visitor.page.get_by_role("alert")).to_contain_text("out of date")
 
 
 def test_a_dead_switch_shows_its_state_its_timeline_and_the_hosts_behind_it(visitor):

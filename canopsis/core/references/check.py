@@ -167,7 +167,7 @@ class ReferenceCheck:
             return None
         allowed = "a mail address only if a mail server is configured"
         problem = "{value} needs a mail server, and none is configured"
-        advice = f"Add one under Mail servers (kind: {MAIL_SERVER}, id: {reference.name})"
+        advice = f"Add one under On call > Configure > Mail servers (kind: {MAIL_SERVER}, id: {reference.name})"
         return InputError(reference.field, reference.text, allowed, problem=problem, advice=advice)
 
     def _find_missed_team(self, reference: Reference) -> InputError | None:

@@ -264,7 +264,10 @@ class _PageTurn:
         try:
             settings = settings.completed(lambda kind, name: self._ask(rules.get_all, kind, [name]).get(name))
         except InputError:
-            reason = f"There is no mail server with the id {self._page.mail_server}. Add it under Notifications."
+            reason = (
+                f"There is no mail server with the id {self._page.mail_server}. "
+                "Add it under On call > Configure > Mail servers."
+            )
             raise DeliveryError(reason, again=True) from None
         message["From"] = settings.sender
         mail.send_email(message, settings)

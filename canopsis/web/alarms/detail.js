@@ -2,7 +2,7 @@
 import { get, getOne } from "../base/api.js";
 import { personName } from "../base/directory.js";
 import { html, useEffect, useState } from "../base/html.js";
-import { mayRead } from "../base/loading.js";
+import { mayRead, useLoaded } from "../base/loading.js";
 import { change, follow, link } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
 import { Affected } from "../business_services/affected.js";
@@ -13,6 +13,8 @@ import { AlarmRunbooks } from "../runbooks/section.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Menu } from "../ui/menu.js";
 import { Metrics } from "../ui/metrics.js";
+import { NotLoaded } from "../ui/placeholder.js";
+import { complain } from "../ui/toast.js";
 import { PagedInWords } from "../why/findings.js";
 import { ProblemState } from "../why/problem_state.js";
 import { useExplanation, Why } from "../why/section.js";
@@ -22,6 +24,7 @@ import { HiddenCause } from "./causes/hidden_cause.js";
 import { InDetails } from "./causes/parts.js";
 import { asItFailed, marks } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
+import { translateMessage } from "./history_texts.js";
 import { PASSING_ON } from "./manual_pages.js";
 import { Explained, ToWindow } from "./marks.js";
 import { hostLabel, outputText, serviceLabel } from "./naming.js";
@@ -125,16 +128,18 @@ function Buttons({ alarm }) {
  * @param {{alarm: Row}} props
  */
 function Steps({ alarm }) {
-  const [parts, setParts] = useState(/** @type {{steps: Step[], older: string, total: number}} */ ({ steps: [], older: "", total: 0 }));
   const path = `/api/v1/alarms/${encodeURIComponent(alarm._id)}/steps`;
-  const read = async (/** @type {string} */ older, /** @type {Step[]} */ before) => {
-    const found = await get(path, { older }).catch(() => null);
-    if (found) setParts({ steps: [...before, ...found.data], older: found.older ?? "", total: found.total });
+  const { value: newest, error } = useLoaded((signal) => get(path, {}, signal), path, { revision: alarm.rev });
+  const [longer, setLonger] = useState(/** @type {{newest: unknown, page: import("../base/api.js").Answer} | null} */ (null));
+  const page = longer?.newest === newest ? longer.page : newest;
+  if (!page) return html`<h3>${t("History")}</h3><${NotLoaded} error=${error} />`;
+  const showOlder = async () => {
+    const older = await get(path, { older: page.older });
+    setLonger({ newest, page: { ...older, data: [...page.data, ...older.data] } });
   };
-  useEffect(() => void read("", []), [alarm._id, alarm.rev]);
-  return html`<h3>${t("History")} <small>${parts.total}</small></h3>
-    <ol class="steps">${grouped(parts.steps).map((each) => html`<${Happened} key=${each.map((step) => step.type + step.t + step.e).join()} steps=${each} />`)}</ol>
-    ${parts.older && html`<button class="more" onClick=${() => read(parts.older, parts.steps)}>${t("Show older")}</button>`}`;
+  return html`<h3>${t("History")} <small>${page.total}</small></h3>
+    <ol class="steps">${grouped(page.data).map((each) => html`<${Happened} key=${each.map((step) => step.type + step.t + step.e).join()} steps=${each} />`)}</ol>
+    ${page.older && html`<button class="more" onClick=${() => showOlder().catch(complain)}>${t("Show older")}</button>`}`;
 }
 
 /** @param {Step} step */
@@ -169,7 +174,7 @@ function Happened({ steps }) {
     <span class="what">${isState ? html`<${State} state=${moved.value} />` : isMark(moved) ? statusOf(moved.value) : worded("step", moved.type)}</span>
     <time title=${exact(moved.t)}>${brief(moved.t)}</time>
     <b>${personName(moved.author)}</b>
-    ${moved.message && html`<p>${PLANNED.includes(moved.type) ? ofWindow(moved.message) : PASSING_ON.includes(moved.type) ? html`<${PagedInWords} message=${moved.message} />` : moved.message}</p>`}
+    ${moved.message && html`<p>${PLANNED.includes(moved.type) ? ofWindow(moved.message) : PASSING_ON.includes(moved.type) ? html`<${PagedInWords} message=${moved.message} />` : translateMessage(moved.message)}</p>`}
   </li>`;
 }
 

@@ -1,18 +1,19 @@
 /** The alarm list as a table for a spreadsheet. */
-import { personName } from "../base/directory.js";
+import { personName, teamName } from "../base/directory.js";
 import { t } from "../base/text.js";
 import { exported } from "../lists/csv.js";
 import { statusOf } from "../ui/format.js";
 import { asItFailed } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
+import { hostLabel, serviceLabel } from "./naming.js";
 
 /** @typedef {import("./list.js").Row} Row */
 
 /** @type {{title: string, value: (alarm: Row) => unknown}[]} */
 const COLUMNS = [
   { title: "State", value: (alarm) => exported("state", alarm.state) },
-  { title: "Host", value: (alarm) => alarm.component },
-  { title: "Service", value: (alarm) => alarm.resource },
+  { title: "Host", value: hostLabel },
+  { title: "Service", value: serviceLabel },
   { title: "Output", value: (alarm) => alarm.output },
   { title: "Status", value: (alarm) => (alarm.open ? statusOf(alarm.status) : t("resolved")) },
   { title: "Opened", value: (alarm) => exported("created", alarm.created) },
@@ -20,7 +21,7 @@ const COLUMNS = [
   { title: "Duration in seconds", value: (alarm) => (alarm.open ? "" : Math.round(alarm.updated - alarm.created)) },
   { title: "Acknowledged by", value: (alarm) => personName(alarm.ack?.author) },
   { title: "Assignee", value: (alarm) => personName(alarm.assignee?.name) },
-  { title: "Team", value: (alarm) => alarm.team },
+  { title: "Team", value: (alarm) => teamName(alarm.team) },
   { title: "Cause", value: (alarm) => alarm.cause?.name },
   { title: "Source", value: (alarm) => alarm.connector_name },
   { title: "Tags", value: (alarm) => alarm.tags.join(", ") },

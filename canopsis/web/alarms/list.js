@@ -7,7 +7,7 @@
 import { Store } from "../base/store.js";
 import { RANK } from "../ui/format.js";
 import { causeOf, gathered, leads, stateOf, weightOf } from "./causes/folding.js";
-import { INFO, isHeld } from "./fields.js";
+import { INFO, isHeld, shownState } from "./fields.js";
 import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 
 /** @typedef {{author: string, message: string, t: number, until?: number, number?: string, url?: string}} Mark */
@@ -35,7 +35,7 @@ import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 
 /** @type {Record<string, (alarm: Row) => string | number>} */
 const KEYS = {
-  state: (alarm) => RANK[alarm.state] ?? 0,
+  state: (alarm) => RANK[shownState(alarm)] ?? 0,
   resource: (alarm) => alarm.resource ?? "",
   assignee: (alarm) => alarm.assignee?.name ?? "",
   followers: (alarm) => alarm.followers?.alarms ?? 0,
@@ -135,6 +135,8 @@ export class AlarmList extends Store {
     this.whole = false;
     /** Why the site takes no such search; empty where it does. */
     this.refused = "";
+    /** Why the last reading of the list failed. */
+    this.failure = "";
     /** Whether rows may come, go and move as things happen. */
     this.follows = false;
     /** Whether alarms whose cause is filtered out are still grouped in one line. */
@@ -249,7 +251,7 @@ export class AlarmList extends Store {
    */
   begin(sort) {
     for (const each of [this.known, this.gone, this.fresh, this.shown, this.opened, this.storms]) each.clear();
-    Object.assign(this, { sort, total: 0, whole: false, refused: "" });
+    Object.assign(this, { sort, total: 0, whole: false, refused: "", failure: "" });
     this.set([]);
   }
 

@@ -218,6 +218,8 @@ export class Live {
       if (!(error instanceof Problem)) throw error;
       if (error.status === WRONG) return this.refuse(error.message);
       tell("cut", error.message);
+      list.failure = error.message;
+      list.changed();
       this.startOver();
       return false;
     }

@@ -10,6 +10,7 @@ import { number, t } from "../base/text.js";
 import { ExportButton } from "../lists/csv.js";
 import { useKeys } from "../ui/keys.js";
 import { Menu } from "../ui/menu.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
 import { act, actions } from "./actions.js";
 import { Badge } from "./badge.js";
@@ -173,6 +174,7 @@ function Nothing({ list, filtered }) {
   }, [looks]);
   if (looks && !ever) return html`<${Welcome} />`;
   if (list.heads.length || list.refused) return "";
+  if (!list.whole && list.failure) return html`<${NotLoaded} error=${list.failure} />`;
   if (!list.whole) return html`<p class="empty" aria-busy="true">${t("Loading alarms…")}</p>`;
   return html`<p class="empty">${filtered ? t("No match.") : t("No open alarms.")}</p>`;
 }

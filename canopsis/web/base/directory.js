@@ -1,6 +1,6 @@
 /** The site's contacts, rotas, teams and receivers: their names for sentences, and the choices for a form. */
 import { useEffect } from "./html.js";
-import { mayRead, optionalItems } from "./loading.js";
+import { failedReads, mayRead, optionalItems } from "./loading.js";
 import { me } from "./me.js";
 import { Store, useStore } from "./store.js";
 import { t } from "./text.js";
@@ -31,7 +31,11 @@ export function loadDirectory() {
     const kinds = [...lists];
     // A user with a team's scope cannot read contacts, but gets the names of the team.
     const pathOf = (/** @type {string} */ kind) => (kind === "contacts" && !mayRead("/api/v1/contacts") ? PEOPLE : `/api/v1/${kind}`);
-    const items = await Promise.all(kinds.map((kind) => optionalItems(pathOf(kind))));
+    const readList = async (/** @type {string} */ kind) => {
+      const items = await optionalItems(pathOf(kind), {}, loadDirectory);
+      return failedReads.value.has(pathOf(kind)) ? (directory.value[kind] ?? []) : items;
+    };
+    const items = await Promise.all(kinds.map(readList));
     directory.set(/** @type {Directory} */ (Object.fromEntries(kinds.map((kind, index) => [kind, items[index]]))));
     return directory.value;
   };

@@ -14,8 +14,24 @@ let catalogue = {};
 export const languages = (page.dataset.languages ?? "en").split(" ");
 export const language = () => prefs.value.language || page.lang;
 
-/** How times and numbers are written: as the browser is told, where that is a kind of the language. */
-export const locale = () => navigator.languages.find((each) => each.split("-")[0] === language()) ?? language();
+/** @type {Map<string, string>} */
+const locales = new Map();
+
+/** Returns the locale in which times and numbers are written. */
+export function locale() {
+  const wanted = language();
+  if (!locales.has(wanted)) locales.set(wanted, findLocale(wanted));
+  return locales.get(wanted) ?? wanted;
+}
+
+/** @param {string} wanted a language */
+function findLocale(wanted) {
+  const [first = wanted] = navigator.languages;
+  if (wanted !== "en" || first.split("-")[0] === "en") return navigator.languages.find((each) => each.split("-")[0] === wanted) ?? wanted;
+  // The browser writes date fields in its own language, so English text must have day and month in the same order.
+  const parts = new Intl.DateTimeFormat(first, { day: "numeric", month: "numeric" }).formatToParts();
+  return parts.find(({ type }) => type !== "literal")?.type === "day" ? "en-GB" : "en-US";
+}
 
 /** Loads the texts of the chosen language; when they do not come, English is better than an empty page. */
 export async function loadLanguage() {

@@ -3,13 +3,14 @@ import { call } from "../base/api.js";
 import { dayNamed } from "../base/days.js";
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
-import { usePage } from "../base/loading.js";
+import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { change, follow, link } from "../base/route.js";
 import { exact, t } from "../base/text.js";
 import { localTime } from "../base/zones.js";
 import { askToDelete } from "../lists/removal.js";
 import { mayPlan, plan } from "../maintenance/form.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
 import { askForChange } from "./editor.js";
 import { availabilityInWords, Budget, measuredPeriod } from "./figures.js";
@@ -27,13 +28,13 @@ export const mayEdit = () => may(operation("POST", `${BUSINESS_SERVICES}/preview
 
 /** @param {{id: string, at: string, changed: () => void}} props */
 export function Details({ id, at, changed }) {
-  const { page, error } = usePage(pathOf(id), {}, 0, ONE);
+  const { page, error } = usePage(pathOf(id), {}, DETAILS_REFRESH_MS, ONE);
   const service = page?.data[0];
   // The key scrolls the panel back to the tree when a day of the history is chosen.
   return html`<aside key=${at} class="drawer business-service" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "", at: "" })}>✕</button>
     <header><h2>${service?.name || id}${service?.description && html`<span>${service.description}</span>`}</h2></header>
-    ${error && html`<p class="error" role="alert">${error}</p>`}
+    ${!page && html`<${NotLoaded} error=${error} />`}
     ${
       page &&
       html`<${Buttons} service=${service} etag=${page.etag} changed=${changed} />
@@ -70,7 +71,7 @@ function Tree({ service, at }) {
   const words = { all: t("Needs all of its members."), any: t("Needs any one of its members.") }[needs] ?? t("Needs: {needs}.", { needs });
   return html`<section aria-label=${t("Members")}>
     ${at && html`<p class="past">${t("As it was on {time}", { time: exact(Number(at)) })}</p>`}
-    ${error && html`<p class="error" role="alert">${error}</p>`}
+    ${!page && html`<${NotLoaded} error=${error} />`}
     ${page && html`<${Summary} health=${page.data[0]} />${!at && html`<small>${words}</small>`}<${Members} level=${page.data[0]} at=${at} />`}
   </section>`;
 }

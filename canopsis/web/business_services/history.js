@@ -6,6 +6,7 @@ import { follow, link, route } from "../base/route.js";
 import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { lasted } from "../ui/format.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { BUSINESS_SERVICES, pathOf } from "./health.js";
 
 /** @typedef {{day: string, condition: string, outage_seconds: number, longest_outage_start: number | null}} Day */
@@ -80,6 +81,6 @@ export function History({ id }) {
   const row = (/** @type {Day} */ day) =>
     html`<li><a href=${link({ ...route.value, at: String(day.longest_outage_start) })} onClick=${follow}>${dateInWords(day)}</a>${conditionInWords(day)}</li>`;
   return html`<section aria-label=${heading()}><h3>${heading()}</h3>
-    ${error && html`<p class="error" role="alert">${error}</p>`}
+    ${!page && html`<${NotLoaded} error=${error} />`}
     ${page && html`<${Bars} days=${days} /><ul class="outages">${outageDays.map(row)}</ul>`}</section>`;
 }

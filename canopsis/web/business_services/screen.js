@@ -8,7 +8,7 @@ import { t } from "../base/text.js";
 import { lasted, RANK } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
 import { ManualLink } from "../ui/manual_link.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
 import { complain } from "../ui/toast.js";
 import { Details, mayEdit } from "./details.js";
@@ -59,6 +59,8 @@ function Weather({ filter }) {
   const others = usePage(BUSINESS_SERVICES, { ...filter, problems: false, limit }, REFRESH_MS);
   const figures = new Map(usePage(SLA, {}, SLA_REFRESH_MS).page?.data.map((/** @type {Service} */ each) => [each.business_service, each]));
   const error = failing.error || others.error;
+  // The healthy ones alone would look as if nothing was wrong.
+  const isLoaded = Boolean(failing.page && others.page);
   const pages = [filter.problems !== "false" && failing.page, filter.problems !== "true" && others.page];
   // The two lists are read at slightly different times, so one business service can be in both.
   /** @type {Map<string, Service>} */
@@ -71,13 +73,11 @@ function Weather({ filter }) {
       <${Tile} service=${service} figures=${figures.get(service.id)} /></li>`,
   );
   return html`<section class="list" tabindex="0" aria-label=${t("Business services")}>
-    ${error && html`<p class="stale" role="alert">${t("These figures are out of date.")} ${error}</p>`}
-    ${!error && !services.length && !(failing.page && others.page) && html`<${Loading} />`}
-    ${rows.length > 0 && html`<${HistoryLegend} /><ul class="service-tree">${rows}</ul>`}
+    ${!isLoaded && html`<${NotLoaded} error=${error} />`}
+    ${isLoaded && rows.length > 0 && html`<${HistoryLegend} /><ul class="service-tree">${rows}</ul>`}
     ${hidden > 0 && html`<p class="fine">${t("{count} more", { count: hidden })} ${more}</p>`}
     ${
-      failing.page &&
-      others.page &&
+      isLoaded &&
       !services.length &&
       html`<p class="empty">${Object.keys(filter).length ? t("Nothing to show.") : t("A business service, such as a shop, is made of hosts and services. It has a state, an alarm and an SLA of its own.")}
         ${" "}<${ManualLink} page="business-services.md">${t("See the manual")}<//></p>`

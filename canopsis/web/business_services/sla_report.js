@@ -10,6 +10,7 @@ import { exact, number, t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
 import { worded } from "../forms/control.js";
 import { lasted } from "../ui/format.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { availabilityInWords, Budget, markedName, Result } from "./figures.js";
 import { BUSINESS_SERVICES, causesInWords, pathOf, percent } from "./health.js";
 
@@ -42,7 +43,7 @@ export function Report({ id, period, changed }) {
 /** @param {{id: string, query: Record<string, string>, changed: () => void, setRevision: (revision: string) => void}} props */
 function Loaded({ id, query, changed, setRevision }) {
   const { page, error } = usePage(`${pathOf(id)}/sla`, query, 0, REPORT);
-  if (!page) return html`<header><h2>${id}</h2></header>${error && html`<p class="error" role="alert">${error}</p>`}`;
+  if (!page) return html`<header><h2>${id}</h2></header><${NotLoaded} error=${error} />`;
   const [report] = page.data;
   const range = format({ dateStyle: "medium", timeStyle: "short", timeZone: report.timezone }).formatRange(
     report.start * 1000,

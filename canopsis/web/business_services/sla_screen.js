@@ -1,4 +1,5 @@
 /** The SLA figures of all business services in a period. */
+import { get } from "../base/api.js";
 import { format } from "../base/days.js";
 import { html, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
@@ -11,7 +12,7 @@ import { lasted } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
 import { ManualLink } from "../ui/manual_link.js";
 import { recentPeriods } from "../ui/periods.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { availabilityInWords, Budget, markedName, Result, resultInWords } from "./figures.js";
 import { percent, SLA } from "./health.js";
 import { CATEGORIES, Report } from "./sla_report.js";
@@ -78,12 +79,11 @@ function Screen({ period, item, changed }) {
       <select aria-label=${t("Period")} value=${period} onChange=${(/** @type {any} */ event) => change({ period: event.currentTarget.value })}>
         ${choices.map(([name, label]) => html`<option value=${name}>${label}</option>`)}</select>
       <span class="count"></span>
-      <${ExportButton} name=${period ? `sla-${period}` : "sla"} table=${async () => spreadsheet(rows)} />
+      <${ExportButton} name=${period ? `sla-${period}` : "sla"} table=${async () => spreadsheet((await get(SLA, { period })).data)} />
     </div>
-    <section class="list" tabindex="0" aria-label=${t("SLA")}>
-      ${error && html`<p class="stale" role="alert">${error}</p>`}
+    <section class="list stacked" tabindex="0" aria-label=${t("SLA")}>
       ${rows.length > 0 && html`<${Table} rows=${rows} columns=${columns()} label=${t("SLA")} chosen=${item} open=${(/** @type {Figures} */ row) => change({ item: row.id })} />`}
-      ${!page && !error && html`<${Loading} />`}
+      ${!page && html`<${NotLoaded} error=${error} />`}
       ${page && !rows.length && html`<p class="empty">${t("No business service existed in this period.")} <${ManualLink} page="sla.md">${t("See the manual")}<//></p>`}
     </section>
     ${item && html`<${Report} key=${item} id=${item} period=${period} changed=${changed} />`}

@@ -1,8 +1,9 @@
 /** The comments on an entity. */
-import { call, get, post } from "../base/api.js";
+import { call, post } from "../base/api.js";
 import { personName } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
+import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { confirm } from "../forms/ask.js";
@@ -18,10 +19,8 @@ const MOST = 1000;
 export function Comments({ id }) {
   const place = placeOf(PATH, id);
   const [limit, setLimit] = useState(FEW);
-  const [page, setPage] = useState(/** @type {{data: Record<string, any>[], total: number} | null} */ (null));
+  const { page, reload: read } = usePage(place, { limit }, DETAILS_REFRESH_MS, PATH);
   const [message, setMessage] = useState("");
-  const read = () => get(place, { limit }).then(setPage, complain);
-  useEffect(() => void read(), [id, limit]);
   const mayWrite = may(operation("POST", PATH));
   const add = (/** @type {Event} */ event) => {
     event.preventDefault();
@@ -33,7 +32,7 @@ export function Comments({ id }) {
   return html`<section class="remarks" aria-label=${t("Comments")}><h3>${t("Comments")}</h3>
     ${mayWrite && html`<form onSubmit=${add}><input aria-label=${t("New comment")} value=${message} onInput=${(/** @type {any} */ event) => setMessage(event.currentTarget.value)} />
       <button disabled=${!message.trim()}>${t("Add")}</button></form>`}
-    <ul>${page.data.map((each) => html`<li key=${each._id}><p>${each.message} <small>${personName(each.author)}, <${Moment} at=${each.t} /></small></p>
+    <ul>${page.data.map((/** @type {Record<string, any>} */ each) => html`<li key=${each._id}><p>${each.message} <small>${personName(each.author)}, <${Moment} at=${each.t} /></small></p>
       ${mayDelete(each.author) && html`<button class="quiet" aria-label=${t("Delete this comment?")} onClick=${() => remove(each._id)}>✕</button>`}</li>`)}</ul>
     ${page.total > limit && limit < MOST && html`<button class="more" onClick=${() => setLimit(MOST)}>${t("Show more")}</button>`}
   </section>`;

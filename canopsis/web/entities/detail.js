@@ -1,7 +1,8 @@
 /** One entity: its facts, its comments, and what can be done with it. */
-import { call, get } from "../base/api.js";
+import { call } from "../base/api.js";
 import { operation, placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { span, t, title } from "../base/text.js";
@@ -12,6 +13,7 @@ import { Related } from "../lists/related.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
 import { Moment } from "../ui/format.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { Availability } from "./availability.js";
 import { Comments } from "./comments.js";
@@ -23,13 +25,13 @@ import { Health } from "./health.js";
 
 /** @param {{id: string, done: () => void}} props `done` reads the list again */
 export function Detail({ id, done }) {
-  const [found, setFound] = useState(/** @type {{entity: Entity, etag: string} | null} */ (null));
-  const read = () => get(placeOf(ONE, id)).then((answer) => setFound({ entity: answer.data[0], etag: answer.etag }), complain);
-  useEffect(() => void read(), [id]);
+  const { page, error, reload: read } = usePage(placeOf(ONE, id), {}, DETAILS_REFRESH_MS, ONE);
+  const found = page && { entity: page.data[0], etag: page.etag };
   const status = found && statusOf(found.entity);
   return html`<aside class="drawer entity" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${nameOf(id)}<span>${found && title(found.entity.type)}${status && " · "}${status}</span></h2></header>
+    ${!found && html`<${NotLoaded} error=${error} />`}
     ${found && html`<${Buttons} ...${found} after=${() => (read(), done())} done=${done} />
       ${found.entity.type === "component" && html`<${Health} host=${found.entity.name} /><h3>${t("Properties")}</h3>`}
       <${Facts} entity=${found.entity} /><${Affected} subject=${found.entity} /><${Availability} id=${id} /><${Comments} id=${id} /><${Related} entity=${found.entity} />`}

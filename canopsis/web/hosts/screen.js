@@ -7,11 +7,11 @@ import { change, filterBy, filterOf, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { Detail } from "../entities/detail.js";
-import { HOSTS, HostState, REFRESH_MS } from "../entities/health.js";
+import { HOSTS, HostState, REFRESH_MS, shownState } from "../entities/health.js";
 import { ExportButton, loadAll } from "../lists/csv.js";
 import { STATES } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
-import { Empty, Loading, NoMatch } from "../ui/placeholder.js";
+import { Empty, NoMatch, NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
 
 /** @typedef {Record<string, any>} Host */
@@ -56,8 +56,7 @@ function HostRows({ query, depth, start = 0 }) {
   const { page, error } = usePage(HOSTS, { ...query, start, limit: PAGE_SIZE }, REFRESH_MS);
   const [showsNext, setShowsNext] = useState(false);
   const wide = (/** @type {any} */ content) => html`<tr><td colspan="5">${content}</td></tr>`;
-  const failure = error && wide(html`<p class="error" role="alert">${error}</p>`);
-  if (!page) return failure || wide(html`<${Loading} />`);
+  if (!page) return wide(html`<${NotLoaded} error=${error} />`);
   if (!page.total) {
     const isSearched = !query.root && Object.keys(query).length > 0;
     const advice = query.root
@@ -66,7 +65,7 @@ function HostRows({ query, depth, start = 0 }) {
     return wide(isSearched ? html`<${NoMatch} />` : html`<${Empty} help="entities.md">${advice}<//>`);
   }
   const remaining = t("{count} more", { count: page.total - start - page.data.length });
-  return html`${failure}${page.data.map((/** @type {Host} */ host) => html`<${HostRow} key=${host._id} host=${host} depth=${depth} />`)}
+  return html`${page.data.map((/** @type {Host} */ host) => html`<${HostRow} key=${host._id} host=${host} depth=${depth} />`)}
     ${page.next && (showsNext ? html`<${HostRows} query=${query} depth=${depth} start=${page.next} />` : wide(html`<button class="more" onClick=${() => setShowsNext(true)}>${remaining}</button>`))}`;
 }
 
@@ -103,14 +102,21 @@ function Services({ host: { services, failing, maintenance } }) {
     ${services.ok > 0 && html`<span class="service ok"><i class="mark"></i>${t("{count} OK", { count: services.ok })}</span>`}`;
 }
 
+/** @param {Host} host */
+function stateInWords(host) {
+  if (!host.enabled) return t("Disabled");
+  const state = shownState(host);
+  return state === null ? t("No data") : t(STATES[state] ?? "");
+}
+
 /** @param {Host[]} hosts */
 function tableOf(hosts) {
   const header = [t("Host"), t("State"), ...STATES.map((state) => `${t("Services")}: ${t(state)}`), t("Team"), t("Parents")];
   const row = (/** @type {Host} */ host) => [
     host.name,
-    host.state === null ? t("No data") : t(STATES[host.state] ?? ""),
+    stateInWords(host),
     ...STATES.map((state) => host.services[state]),
-    host.team,
+    teamName(host.team),
     host.parents.join(", "),
   ];
   return [header, ...hosts.map(row)];

@@ -1,20 +1,18 @@
 /** What becomes of a test message. */
-import { get } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
+import { usePage } from "../base/loading.js";
 import { t } from "../base/text.js";
-import { complain } from "../ui/toast.js";
 
 /** Milliseconds between two looks. */
 const PAUSE = 1000;
 
 /** @param {{id: string}} props the id of its notification */
 export function Delivery({ id }) {
-  const [found, setFound] = useState(/** @type {Record<string, any>} */ ({ state: "waiting" }));
-  useEffect(() => {
-    if (found.state !== "waiting") return undefined;
-    const timer = setTimeout(() => get(`/api/v1/notifications/${id}`).then((answer) => setFound(answer.data[0]), complain), PAUSE);
-    return () => clearTimeout(timer);
-  }, [found]);
+  const [isWaiting, setWaiting] = useState(true);
+  const { page, error } = usePage(`/api/v1/notifications/${id}`, {}, isWaiting ? PAUSE : 0, "/api/v1/notifications/{notification_id}");
+  const found = page?.data[0] ?? { state: "waiting" };
+  useEffect(() => setWaiting(found.state === "waiting"), [found.state]);
+  if (error && !page) return html`<p role="status" class="error">${error}</p>`;
   return html`<p role="status" class=${found.reason ? "error" : ""}>${found.receiver && html`<b>${found.receiver}</b> `}${said(found)} ${found.receipt || found.reason}</p>`;
 }
 

@@ -1,15 +1,17 @@
 /** A generic list screen with search, paging and actions. */
 import { get, post } from "../base/api.js";
 import { keyOf, operation, pathOfOne, whole } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { change, filterBy, filterOf, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
-import { number, t } from "../base/text.js";
+import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
 import { reportWarnings } from "../rules/warnings.js";
+import { totalOf } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
-import { Empty, Loading, NoMatch } from "../ui/placeholder.js";
+import { Empty, NoMatch, NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
 import { loadProgress } from "../ui/setup_progress.js";
 import { complain, say, undo } from "../ui/toast.js";
@@ -37,23 +39,19 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn,
   const { path, title: name, columns = "" } = screen;
   const state = useStore(route);
   const filter = filterOf(state);
-  const [page, setPage] = useState(/** @type {Page | null} */ (null));
-  const [isLoading, setLoading] = useState(true);
   const parameters = operation("GET", path)?.parameters ?? [];
   const isByKey = parameters.some((each) => each.name === "after");
-  const asked = JSON.stringify(filter);
+  const { value: first, error, isLoading, reload: again } = useLoaded((signal) => get(path, { ...filter, limit: PAGE }, signal), [path, filter]);
+  // Further pages belong to the first page that they were read after.
+  const [longer, setLonger] = useState(/** @type {{first: Page | null, page: Page} | null} */ (null));
+  /** @type {Page | null} */
+  const page = longer?.first === first ? longer.page : first;
 
-  const read = async (/** @type {Page | null} */ before) => {
-    const place = before ? { [isByKey ? "after" : "start"]: before.next } : {};
-    const found = await get(path, { ...filter, limit: PAGE, ...place });
-    setPage({ ...found, data: [...(before?.data ?? []), ...found.data] });
-  };
-  const again = () => {
-    setLoading(true);
-    return read(null).catch(complain).finally(() => setLoading(false));
+  const showMore = async (/** @type {Page} */ before) => {
+    const next = await get(path, { ...filter, limit: PAGE, [isByKey ? "after" : "start"]: before.next });
+    setLonger({ first, page: { ...next, data: [...before.data, ...next.data] } });
   };
   const saved = () => (again(), changed?.(), loadProgress());
-  useEffect(() => void again(), [asked]);
   useKeys(() => [{ key: "u", label: t("Undo"), act: undo }, { key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
 
   const isSearched = Object.entries(filter).some(([field, value]) => value !== screen.filter?.[field]);
@@ -63,16 +61,17 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn,
   return html`<main class="things ${state.item ? "open" : ""}">
     <div class="tools"><h1>${t(name)}</h1>
       <${Search} parameters=${parameters} filter=${filter} change=${filterBy} seen=${(/** @type {string} */ of) => seenIn?.(page?.data ?? [], of) ?? []} />
-      <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
+      <span class="count">${page && totalOf(page)}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
       ${!columnsOf && html`<${ExportButton} name=${screen.name} table=${async () => tableOf((await loadAll(path, filter)).map((each) => whole(answer, each)), columns, cells, answer)} />`}
       ${tools?.(again, page?.data ?? []) ?? html`<${Trial} path=${path} /><${New} path=${path} title=${t(screen.create ?? "New")} done=${saved} />`}
     </div>
     <section class="list stacked" tabindex="0" aria-label=${t(name)} aria-busy=${isLoading ? "true" : undefined}>
-      ${!page && (isLoading ? html`<${Loading} />` : html`<p class="empty">${t("This list could not be loaded. Press Refresh.")}</p>`)}
+      ${!page && html`<${NotLoaded} error=${error} />`}
       ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columnsOf?.(page.data) ?? columns} cells=${cells} schema=${answer} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
-      ${page && !page.data.length && (isSearched ? html`<${NoMatch} />` : html`<${Empty} help=${screen.help}>${t(screen.empty ?? "Nothing to show.")}<//>`)}
-      ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
+      ${page && !page.data.length && page.next === undefined && (isSearched ? html`<${NoMatch} />` : html`<${Empty} help=${screen.help}>${t(screen.empty ?? "Nothing to show.")}<//>`)}
+      ${page?.next !== undefined && !page.data.length && html`<p class="empty">${t("No match so far. Show more to search further back.")}</p>`}
+      ${page?.next !== undefined && html`<button class="more" onClick=${() => showMore(page).catch(complain)}>${t("Show more")}</button>`}
     </section>
     ${state.item && html`<${details} key=${state.item} path=${path} id=${state.item} row=${item} about=${about} omit=${omit} cells=${cells} done=${saved} />`}
   </main>`;

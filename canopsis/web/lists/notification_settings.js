@@ -2,11 +2,12 @@
 import { call, get, publicAddress } from "../base/api.js";
 import { recipientsInWords, useDirectory } from "../base/directory.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { runTest } from "./connection_test.js";
 
@@ -55,18 +56,18 @@ export async function askForSettings(title, done) {
 
 /** @param {{screen: import("../base/route.js").Screen}} props */
 export function NotificationSettings({ screen }) {
-  const [settings, setSettings] = useState(/** @type {Settings | null} */ (null));
+  const { page, error, reload } = usePage(screen.path);
+  /** @type {Settings | null} */
+  const settings = page && (page.data[0] ?? {});
   useDirectory();
-  const load = () => get(screen.path).then(({ data }) => setSettings(data[0] ?? {}), complain);
-  useEffect(() => void load(), []);
 
   const put = operation("PUT", pathOfOne(screen.path));
-  const edit = () => askForSettings(t(screen.title), load).catch(complain);
+  const edit = () => askForSettings(t(screen.title), reload).catch(complain);
 
   return html`<main class="things">
     <div class="tools"><h1>${t(screen.title)}</h1>
       ${settings && may(put) && html`<button class="main" onClick=${edit}>${t("Edit")}</button>`}</div>
-    ${!settings && html`<${Loading} />`}
+    ${!settings && html`<${NotLoaded} error=${error} />`}
     ${
       settings &&
       html`<section class="list notification-settings" tabindex="0" aria-label=${t(screen.title)}>

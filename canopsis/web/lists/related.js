@@ -1,11 +1,10 @@
 /** An entity's open alarms, newest events and metrics. */
-import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
-import { may } from "../base/me.js";
+import { html } from "../base/html.js";
+import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
-import { number, t } from "../base/text.js";
-import { complain } from "../ui/toast.js";
+import { t } from "../base/text.js";
+import { totalOf } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
 import { Table } from "./table.js";
 
@@ -31,9 +30,8 @@ function Part({ part, entity }) {
   const isWhole = entity.type === "component" && listed?.parameters.some((each) => each.name === "component");
   /** @type {Record<string, string>} */
   const filter = isWhole ? { component: entity.name } : { entity_id: entity._id };
-  const [found, setFound] = useState(/** @type {{data: any[], total: number} | null} */ (null));
-  useEffect(() => void (may(listed) && get(path, { ...filter, limit: FEW }).then(setFound, complain)), [entity._id]);
+  const { page: found } = usePage(path, { ...filter, limit: FEW }, DETAILS_REFRESH_MS);
   if (!found) return "";
-  return html`<section class="related"><h3><a href=${link({ screen, ...filter })} onClick=${follow}>${t(name)}</a> <small>${number(found.total)}</small></h3>
+  return html`<section class="related"><h3><a href=${link({ screen, ...filter })} onClick=${follow}>${t(name)}</a> <small>${totalOf(found)}</small></h3>
     ${found.data.length > 0 && html`<${Table} rows=${found.data} columns=${columns} label=${t(name)} />`}</section>`;
 }

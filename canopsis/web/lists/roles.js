@@ -1,10 +1,7 @@
 /** Custom roles, and the rights of the built-in ones. */
-import { get } from "../base/api.js";
-import { operation } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
-import { may } from "../base/me.js";
+import { html } from "../base/html.js";
+import { usePage } from "../base/loading.js";
 import { t } from "../base/text.js";
-import { complain } from "../ui/toast.js";
 import { List } from "./list.js";
 import { Table } from "./table.js";
 
@@ -30,8 +27,8 @@ const CELLS = { perimeter: (/** @type {Record<string, any>} */ role) => reachWit
 
 /** @param {{screen: import("../base/route.js").Screen}} props */
 export function Roles({ screen }) {
-  const [rights, setRights] = useState(/** @type {Record<string, any>[]} */ ([]));
-  useEffect(() => void (may(operation("GET", PATH)) && get(PATH).then((found) => setRights(found.data), complain)), []);
+  /** @type {Record<string, any>[]} */
+  const rights = usePage(PATH).page?.data ?? [];
   const rows = rights.map(({ right, roles, send_only }) => ({ id: right, right, ...Object.fromEntries(SHIPPED.map((each) => [each, roles.includes(each)])), "send-only": send_only }));
   const roles = SHIPPED.join(", ");
   const name = t("Rights of the built-in roles {roles}", { roles });

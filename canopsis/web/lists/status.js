@@ -1,11 +1,10 @@
 /** The status screen. */
-import { getOne } from "../base/api.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { usePage } from "../base/loading.js";
 import { span, t } from "../base/text.js";
 import { State, STATES } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
-import { Loading } from "../ui/placeholder.js";
-import { complain } from "../ui/toast.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { Table } from "./table.js";
 
 const AGAIN = 5000;
@@ -34,15 +33,11 @@ const LIMITS = {
 const isNear = (forecast) => forecast.state !== "ok";
 
 export function Status() {
-  const [site, setSite] = useState(/** @type {any} */ (null));
-  useEffect(() => {
-    const read = () => getOne("/api/v1/status").then(setSite, complain);
-    const timer = setInterval(read, AGAIN);
-    read();
-    return () => clearInterval(timer);
-  }, []);
+  const { page, error } = usePage("/api/v1/status", {}, AGAIN);
+  // An old "No problems found" would be wrong exactly when it matters.
+  const site = error ? null : page?.data[0];
   return html`<main class="things status"><div class="tools"><h1>${t("Status")}</h1>${site && html`<span class="count">Canopsis ${site.version}</span>`}</div>
-    ${!site && html`<${Loading} />`}
+    ${!site && html`<${NotLoaded} error=${error} />`}
     ${site && html`<section class="list" tabindex="0" aria-label=${t("Status")}>
       ${(site.problems.length > 0 || !site.forecasts.some(isNear)) && html`<${Problems} problems=${site.problems} />`}
       ${site.forecasts.length > 0 && html`<${Forecasts} forecasts=${site.forecasts} />`}

@@ -1,9 +1,10 @@
 /** A table of items. */
 import { displayName } from "../base/directory.js";
 import { keyOf } from "../base/document.js";
-import { html } from "../base/html.js";
+import { html, render } from "../base/html.js";
 import { withNames } from "../base/references.js";
 import { t, title } from "../base/text.js";
+import { momentOf } from "../ui/format.js";
 import { exported } from "./csv.js";
 import { fieldInWords } from "./facts.js";
 
@@ -29,6 +30,17 @@ function columnOf(name, cells, schema) {
   return { name, heading: title(last), cell };
 }
 
+/** @param {any} cell @returns {string} what it shows, without its buttons */
+function textOf(cell) {
+  if (!cell || typeof cell === "string") return cell || "";
+  const box = document.createElement("div");
+  render(cell, box);
+  for (const button of box.querySelectorAll("button")) button.remove();
+  const text = (box.textContent ?? "").replace(/\s+/g, " ").trim();
+  render(null, box);
+  return text;
+}
+
 /**
  * Returns the header and the rows of a table for a spreadsheet.
  * @param {Thing[]} rows @param {string} columns @param {Cells} [cells] @param {Schema | null} [schema]
@@ -37,7 +49,8 @@ export function tableOf(rows, columns, cells = {}, schema = null) {
   const all = columns.split(" ").map((name) => columnOf(name, cells, schema));
   const text = (/** @type {Thing} */ row, /** @type {Column} */ { name, cell }) => {
     const [value, words] = [read(row, name), cell(row)];
-    return typeof words === "string" && typeof value !== "number" ? words : exported(name, value);
+    const isTimeOrNumber = typeof value === "number" || momentOf(name, value) !== null;
+    return isTimeOrNumber ? exported(name, value) : textOf(words);
   };
   return [all.map((each) => each.heading), ...rows.map((row) => all.map((each) => text(row, each)))];
 }

@@ -1,13 +1,15 @@
 /** The details and actions of one list item. */
-import { call, get } from "../base/api.js";
+import { call } from "../base/api.js";
 import { recipientsInWords } from "../base/directory.js";
 import { below, operation, pathOfOne, placeOf, whole } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
+import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
 import { ask } from "../forms/ask.js";
 import { reportWarnings, RuleWarnings } from "../rules/warnings.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { canCheckConnection, runTest, testSavedItem, withTestChoice } from "./connection_test.js";
 import { Delivery } from "./delivery.js";
@@ -29,10 +31,8 @@ const labelOf = (item, id) => item?.name || item?.full_name || item?.title || id
 export function Thing({ path, id, row, heading, about, omit = [], cells = {}, hasOwnActions = false, offersActions = () => true, done }) {
   const one = pathOfOne(path);
   const isRead = may(operation("GET", one));
-  const [found, setFound] = useState(/** @type {{item: Item, etag: string} | null} */ (null));
-  const read = () => isRead && get(placeOf(one, id)).then((answer) => setFound({ item: answer.data[0], etag: answer.etag }), complain);
-  useEffect(() => void read(), [id]);
-  const item = found?.item ?? row;
+  const { page, error, reload: read } = usePage(placeOf(one, id), {}, DETAILS_REFRESH_MS, one);
+  const item = page?.data[0] ?? (error ? undefined : row);
   const schema = operation("GET", one)?.answer;
   // Hide these fields while they have their default value.
   const unchanged = ["subject", "timezone"].filter((name) => (item?.[name] ?? schema?.properties?.[name]?.default) === schema?.properties?.[name]?.default);
@@ -44,11 +44,12 @@ export function Thing({ path, id, row, heading, about, omit = [], cells = {}, ha
   return html`<aside class="drawer" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${heading ?? labelOf(item, id)}</h2></header>
+    ${!item && isRead && html`<${NotLoaded} error=${error} />`}
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
     ${item?.pattern && html`<${RuleWarnings} rule=${item} />`}
     ${item && about && html`<${about} item=${item} />`}
-    ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
+    ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${page?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
     ${item && html`<${Facts} item=${whole(schema, item)} schema=${schema} omit=${[...omit, ...unchanged, ...(item.pattern || item.connected_tools ? ["warnings"] : [])]} cells=${cells} />`}
   </aside>`;
 }

@@ -3,12 +3,13 @@ import { dayNamed, format, hoursOf, inWords, timesOn } from "../base/days.js";
 import { html, useState } from "../base/html.js";
 import { change } from "../base/route.js";
 import { number, t } from "../base/text.js";
-import { nameOf } from "./periods.js";
+import { NotLoaded } from "../ui/placeholder.js";
+import { nameOf, seriesOf } from "./periods.js";
 
 /** @typedef {import("../base/days.js").Day} Day */
 /** @typedef {import("./periods.js").Period} Period */
 /** @typedef {import("./periods.js").Agenda} Agenda */
-/** @typedef {{days: Day[], agenda: Agenda, label: string, plan: ((day: Day) => void) | null}} Props */
+/** @typedef {{days: Day[], agenda: Agenda, error: string, label: string, plan: ((day: Day) => void) | null}} Props */
 
 const IN_A_CELL = 3;
 const ROWS = 100;
@@ -25,14 +26,14 @@ function DayButton({ day, plan, children }) {
 }
 
 /** @param {Props & {month: number}} props */
-export function Month({ days, agenda, label, plan, month }) {
+export function Month({ days, agenda, error, label, plan, month }) {
   const weeks = days.filter((_, place) => place % 7 === 0).map((_, week) => days.slice(week * 7, week * 7 + 7));
   const blank = (/** @type {Day} */ day) => (/** @type {Event} */ event) => event.target === event.currentTarget && (plan ?? showDay)(day);
   return html`<table class="month" aria-label=${label}>
     <thead><tr>${days.slice(0, 7).map((day) => html`<th scope="col">${format({ weekday: "short" }).format(day.date)}</th>`)}</tr></thead>
     <tbody>${weeks.map((week) => html`<tr>${week.map((day) => html`<td key=${day.name} data-day=${day.name} class=${day.date.getMonth() === month ? "" : "other"} onClick=${blank(day)}>
       <${DayButton} day=${day} plan=${plan}>${day.date.getDate()}<//>
-      ${agenda[day.name] ? html`<${Listed} day=${day} ...${agenda[day.name]} />` : html`<small> …</small>`}</td>`)}</tr>`)}</tbody>
+      ${agenda[day.name] ? html`<${Listed} day=${day} ...${agenda[day.name]} />` : html`<small> ${error ? "?" : "…"}</small>`}</td>`)}</tr>`)}</tbody>
   </table>`;
 }
 
@@ -57,15 +58,16 @@ function byWindow(days, agenda) {
   const found = new Map();
   days.forEach((day, place) => {
     for (const each of agenda[day.name]?.periods ?? []) {
-      if (!found.has(each.window)) found.set(each.window, { first: each, cells: days.map(() => []) });
-      found.get(each.window)?.cells[place]?.push(each);
+      const series = seriesOf(each.window);
+      if (!found.has(series)) found.set(series, { first: each, cells: days.map(() => []) });
+      found.get(series)?.cells[place]?.push(each);
     }
   });
   return [...found.values()];
 }
 
 /** @param {Props} props */
-export function Timeline({ days, agenda, label, plan }) {
+export function Timeline({ days, agenda, error, label, plan }) {
   const [most, setMost] = useState(ROWS);
   const rows = byWindow(days, agenda);
   const isLoaded = days.every((day) => agenda[day.name]);
@@ -76,7 +78,7 @@ export function Timeline({ days, agenda, label, plan }) {
         <td><button>${nameOf(first)}</button><small>${t(first.type)}</small></td>
         ${days.map((day, place) => html`<td data-day=${day.name}><${Bars} day=${day} periods=${cells[place]} /></td>`)}</tr>`)}</tbody>
     </table>
-    ${!rows.length && html`<p class="empty" aria-busy=${isLoaded ? undefined : "true"}>${isLoaded ? t("Nothing is planned.") : t("Loading…")}</p>`}
+    ${!rows.length && (isLoaded ? html`<p class="empty">${t("Nothing is planned.")}</p>` : html`<${NotLoaded} error=${error} />`)}
     ${rows.length > most && html`<button class="more" onClick=${() => setMost(most + ROWS)}>${t("Show more")}</button>`}
     ${days.some((day) => agenda[day.name]?.exact === false) && html`<p class="empty">${t("Some days have more periods than are shown. Search the list for a window.")}</p>`}`;
 }

@@ -1,7 +1,7 @@
 /** Loads the periods of windows, day by day. */
 import { get } from "../base/api.js";
-import { useEffect, useState } from "../base/html.js";
-import { complain } from "../ui/toast.js";
+import { useState } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 
 /** @typedef {import("../base/days.js").Day} Day */
 /** @typedef {import("../base/days.js").Span & {window: string, type: string, reason: string, description: string}} Period */
@@ -10,6 +10,13 @@ import { complain } from "../ui/toast.js";
 const PERIODS = "/api/v1/maintenance-periods";
 const AT_ONCE = 5000;
 const OF_A_DAY = 500;
+
+/**
+ * Returns the id of the repeating window that a window belongs to, or else its own.
+ * When a period is ended early, the API keeps its elapsed part as a window with the id `SERIES.START`.
+ * @param {string} id
+ */
+export const seriesOf = (id) => id.replace(/\.\d{8}T\d{4}Z$/, "");
 
 /** @param {{reason?: string, description?: string, window?: string, id?: string}} of a window or a period */
 export const nameOf = (of) => of.reason || of.description || of.window || of.id || "";
@@ -32,17 +39,12 @@ async function* read(days, signal) {
   }
 }
 
-/** @param {Day[]} days @returns {[Agenda, () => void]} the agenda, and what loads it again */
+/** @param {Day[]} days @returns {[Agenda, () => void, string]} the agenda, what loads it again, and the error of a failed request */
 export function useAgenda(days) {
   const [agenda, setAgenda] = useState(/** @type {Agenda} */ ({}));
-  const [turn, setTurn] = useState(0);
-  useEffect(() => {
-    const ending = new AbortController();
-    const load = async () => {
-      for await (const found of read(days, ending.signal)) setAgenda(found);
-    };
-    load().catch((error) => ending.signal.aborted || complain(error));
-    return () => ending.abort();
-  }, [days[0]?.name, days.length, turn]);
-  return [agenda, () => setTurn((before) => before + 1)];
+  const load = async (/** @type {AbortSignal} */ signal) => {
+    for await (const found of read(days, signal)) setAgenda(found);
+  };
+  const { error, reload } = useLoaded(load, [days[0]?.name, days.length]);
+  return [agenda, reload, error];
 }

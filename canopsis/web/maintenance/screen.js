@@ -15,7 +15,7 @@ import { Month, Timeline } from "./calendar.js";
 import { Details, periodOf, stageOf } from "./details.js";
 import { Exchange } from "./exchange.js";
 import { mayPlan, plan } from "./form.js";
-import { nameOf, useAgenda } from "./periods.js";
+import { nameOf, seriesOf, useAgenda } from "./periods.js";
 import { someOf } from "./preview.js";
 
 /** @typedef {import("../base/days.js").Day} Day */
@@ -35,7 +35,7 @@ const WHEN = [
 ];
 /** @type {Record<string, (window: Window) => string>} */
 const CELLS = {
-  reason: nameOf,
+  reason: (window) => (seriesOf(window.id) === window.id ? nameOf(window) : t("{name} (period that was ended early)", { name: nameOf(window) })),
   status: stageOf,
   period: periodOf,
   repeat: ({ rrule }) => rrule && repeatInWords(rrule),
@@ -90,10 +90,10 @@ function Calendar() {
   const state = useStore(route);
   const [mode, day] = [modeNow(), dayNamed(state.day)];
   const days = daysOf(mode, day);
-  const [agenda, again] = useAgenda(days);
+  const [agenda, again, error] = useAgenda(days);
   useKeys(() => shortcuts(again));
   const label = headingOf(mode, day, days);
-  const shown = { days, agenda, label, plan: mayPlan() ? (/** @type {Day} */ chosen) => plan(chosen, again).catch(complain) : null };
+  const shown = { days, agenda, error, label, plan: mayPlan() ? (/** @type {Day} */ chosen) => plan(chosen, again).catch(complain) : null };
   return html`<main class="things calendar ${state.item ? "open" : ""}">
     <div class="tools"><h1>${t("Maintenance")}</h1>
       <div class="switch"><button aria-label=${t("Earlier")} onClick=${() => step(-1)}>‹</button><button onClick=${() => change({ day: "" })}>${t("Today")}</button>

@@ -1,26 +1,26 @@
 /** Turns the MCP server on, and shows the text that connects an AI assistant to it. */
-import { call, get, post, publicAddress } from "../base/api.js";
+import { call, post, publicAddress } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
+import { usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { Copied } from "../ui/copy.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
 
 /** @typedef {{enabled?: boolean, allow_actions?: boolean, description?: string}} Settings */
 
 /** @param {{screen: import("../base/route.js").Screen}} props */
 export function Assistants({ screen }) {
-  const [settings, setSettings] = useState(/** @type {Settings | null} */ (null));
+  const { page, error, reload } = usePage(screen.path);
   const [key, setKey] = useState("");
-  useEffect(() => void get(screen.path).then(({ data }) => setSettings(data[0] ?? {}), complain), []);
-  if (!settings) return html`<main class="setup"><${Loading} /></main>`;
+  if (!page) return html`<main class="setup"><${NotLoaded} error=${error} /></main>`;
 
-  const { enabled, allow_actions, description } = settings;
+  const { enabled, allow_actions, description } = /** @type {Settings} */ (page.data[0] ?? {});
   const itemPath = pathOfOne(screen.path);
   const save = (/** @type {Settings} */ values) =>
-    call("PUT", placeOf(itemPath, "default"), { body: { description, ...values } }).then(({ data }) => setSettings(data[0]), complain);
+    call("PUT", placeOf(itemPath, "default"), { body: { description, ...values } }).then(reload, complain);
   const switchTo = (/** @type {Settings} */ values, /** @type {string} */ label) =>
     may(operation("PUT", itemPath)) && html`<button class=${enabled ? "" : "main"} onClick=${() => save(values)}>${label}</button>`;
   const createKey = () =>

@@ -2,9 +2,9 @@
 import { get } from "../base/api.js";
 import { inWords } from "../base/days.js";
 import { placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { t } from "../base/text.js";
-import { complain } from "../ui/toast.js";
 import { ROTA } from "./forms.js";
 
 /** @typedef {import("./rota.js").Shift} Shift */
@@ -30,23 +30,13 @@ export const shiftName = ({ names, reason }) => names[0] ?? (reason === "gap" ? 
 
 /** @param {{rota: string, revision: number}} props a new `revision` reads the shifts again */
 export function ShiftBars({ rota, revision }) {
-  const [shifts, setShifts] = useState(/** @type {Shift[]} */ ([]));
-  useEffect(() => {
-    const request = new AbortController();
+  const load = async (/** @type {AbortSignal} */ signal) => {
     const now = Math.floor(Date.now() / 1000);
-    get(`${placeOf(ROTA, rota)}/shifts`, { from: now, to: now + SECONDS }, request.signal).then(
-      ({ data }) =>
-        setShifts(
-          data.map((/** @type {Shift} */ shift) => ({
-            ...shift,
-            start: Math.max(shift.start, now),
-            stop: Math.min(shift.stop, now + SECONDS),
-          })),
-        ),
-      (error) => request.signal.aborted || complain(error),
-    );
-    return () => request.abort();
-  }, [rota, revision]);
+    /** @type {{data: Shift[]}} */
+    const { data } = await get(`${placeOf(ROTA, rota)}/shifts`, { from: now, to: now + SECONDS }, signal);
+    return data.map((shift) => ({ ...shift, start: Math.max(shift.start, now), stop: Math.min(shift.stop, now + SECONDS) }));
+  };
+  const shifts = useLoaded(load, rota, { revision }).value ?? [];
   const bar = (/** @type {Shift} */ shift) => {
     const name = shiftName(shift);
     return html`<span class="${colourOf(shift)} ${shift.reason}" style=${{ flexGrow: shift.stop - shift.start }} title=${`${name}: ${inWords(shift)}`}>${name}</span>`;

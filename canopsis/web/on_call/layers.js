@@ -3,9 +3,9 @@ import { get } from "../base/api.js";
 import { format, inWords } from "../base/days.js";
 import { placeOf } from "../base/document.js";
 import { hoursInWords, minutesAheadOf } from "../base/hours.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { t } from "../base/text.js";
-import { complain } from "../ui/toast.js";
 import { colourOf, shiftName } from "./bars.js";
 import { ROTA } from "./forms.js";
 
@@ -18,19 +18,14 @@ import { ROTA } from "./forms.js";
 /** @param {{rota: string, weeks: Day[][], shifts: Shift[], revision: number}} props `shifts` has the result in all `weeks` */
 export function Layers({ rota, weeks, shifts, revision }) {
   const [weekIndex, setWeekIndex] = useState(0);
-  const [layers, setLayers] = useState(/** @type {Layer[]} */ ([]));
   const days = weeks[weekIndex];
   const week = { start: days[0].start, stop: days[days.length - 1].stop };
-  useEffect(() => {
-    const request = new AbortController();
-    // A week in which the clocks go back is longer than seven days.
-    get(`${placeOf(ROTA, rota)}/layers`, { from: week.start, days: days.length + 1 }, request.signal).then(
-      ({ data }) => setLayers(data),
-      (error) => request.signal.aborted || complain(error),
-    );
-    return () => request.abort();
-  }, [rota, week.start, revision]);
-  if (!layers.length) return "";
+  // A week in which the clocks go back is longer than seven days.
+  const range = { from: week.start, days: days.length + 1 };
+  const { value: page } = useLoaded((signal) => get(`${placeOf(ROTA, rota)}/layers`, range, signal), [rota, range], { revision });
+  /** @type {Layer[]} */
+  const layers = page?.data ?? [];
+  if (page && !layers.length) return "";
 
   const layerRow = (/** @type {Layer} */ layer, /** @type {number} */ index) => {
     const turns = layer.turns.map((turn) => ({ ...turn, names: [turn.name], shadow_names: [], reason: "turn" }));

@@ -58,6 +58,7 @@ export function MyPaging() {
   }, []);
   return html`<main class="overview my-paging" tabindex="0"><div class="tools"><h1>${t("My paging")}</h1></div>
     ${error && html`<p class=${paging ? "stale" : "empty"} role="alert">${error}</p>`}
+    ${!paging && !error && html`<${Loading} />`}
     ${paging && html`<${Cards} ...${paging} reload=${reload} />`}
   </main>`;
 }

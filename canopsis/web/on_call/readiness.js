@@ -1,11 +1,14 @@
 /** The readiness check: the gaps of the next two weeks, and the people on call whom a page would not reach. */
 import { get } from "../base/api.js";
 import { inWords } from "../base/days.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 
 /** @typedef {{rota: string, rota_name: string, reason: string, start: number, stop: number, name: string, rule: string, team: string, later_gaps: number}} Finding */
+
+const PATH = "/api/v1/on-call-readiness";
 
 /** @type {Record<string, (name: string) => string>} */
 const REASONS = {
@@ -17,15 +20,7 @@ const REASONS = {
 
 /** @param {{revision: number}} props it checks again whenever `revision` changes */
 export function Readiness({ revision }) {
-  const [{ page, error }, setResult] = useState({ page: /** @type {{data: Finding[]} | null} */ (null), error: "" });
-  useEffect(() => {
-    const request = new AbortController();
-    get("/api/v1/on-call-readiness", {}, request.signal).then(
-      (page) => setResult({ page, error: "" }),
-      (problem) => request.signal.aborted || setResult({ page: null, error: problem.message }),
-    );
-    return () => request.abort();
-  }, [revision]);
+  const { value: page, error } = useLoaded((signal) => get(PATH, {}, signal), PATH, { revision });
   if (error) return html`<p class="readiness error">${error}</p>`;
   if (!page) return "";
   if (!page.data.length) return html`<p class="readiness">${t("Next 14 days: no gap, and no known problem with anybody's channels.")}</p>`;

@@ -3,10 +3,12 @@ import { get } from "../base/api.js";
 import { dayNamed, dayOf, daysOf, format, inWords, moved, timesOn } from "../base/days.js";
 import { contactName, personName, rotaName, useDirectory } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { change, route } from "../base/route.js";
 import { number, t } from "../base/text.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
 import { colourOf } from "./bars.js";
 import { Exchange } from "./exchange.js";
@@ -30,14 +32,11 @@ export function Rota({ id, turn, changed }) {
   const day = dayNamed(route.value.day);
   const weeks = Array.from({ length: WEEKS }, (_, place) => daysOf("week", dayOf(day.date, 7 * place)));
   const [first, last] = [weeks[0]?.[0], weeks.at(-1)?.at(-1)];
-  const [found, setFound] = useState({ shifts: /** @type {Shift[]} */ ([]), overrides: /** @type {Override[]} */ ([]) });
-  useEffect(() => {
-    const ending = new AbortController();
-    const range = { from: first?.start, to: last?.stop, limit: MOST_SHIFTS };
-    Promise.all([get(`${placeOf(ROTA, id)}/shifts`, range, ending.signal), get(placeOf(OVERRIDES, id), {}, ending.signal)])
-      .then(([shifts, overrides]) => setFound({ shifts: shifts.data, overrides: overrides.data }), (error) => ending.signal.aborted || complain(error));
-    return () => ending.abort();
-  }, [first?.name, turn]);
+  const range = { from: first?.start, to: last?.stop, limit: MOST_SHIFTS };
+  const load = (/** @type {AbortSignal} */ signal) => Promise.all([get(`${placeOf(ROTA, id)}/shifts`, range, signal), get(placeOf(OVERRIDES, id), {}, signal)]);
+  const { value, error } = useLoaded(load, [id, range], { revision: turn });
+  /** @type {{shifts: Shift[], overrides: Override[]} | null} */
+  const found = value && { shifts: value[0].data, overrides: value[1].data };
   const step = (/** @type {number} */ steps) => change({ day: moved("week", day, steps * WEEKS).name });
   const standIn = may(operation("POST", OVERRIDES)) ? (/** @type {Shift | null} */ span) => addOverride(id, span, changed).catch(complain) : null;
   return html`<section class="rota" aria-label=${rotaName(id)}>
@@ -50,12 +49,12 @@ export function Rota({ id, turn, changed }) {
       <${Exchange} rota=${id} changed=${changed} />
       ${standIn && html`<button class="main" onClick=${() => standIn(null)}>${t("Add an override")}</button>`}
     </div>
-    <${Layers} rota=${id} weeks=${weeks} shifts=${found.shifts} revision=${turn} />
+    ${!found ? html`<${NotLoaded} error=${error} />` : html`<${Layers} rota=${id} weeks=${weeks} shifts=${found.shifts} revision=${turn} />
     <table class="weeks" aria-label=${t("Shifts")}>
       <thead><tr>${weeks[0]?.map((each) => html`<th>${format({ weekday: "short" }).format(each.date)}</th>`)}</tr></thead>
       <tbody>${weeks.map((days) => html`<tr>${days.map((each) => html`<${OneDay} day=${each} shifts=${found.shifts} standIn=${standIn} />`)}</tr>`)}</tbody>
     </table>
-    <${Overrides} rota=${id} overrides=${found.overrides.filter((override) => !override.absence)} changed=${changed} />
+    <${Overrides} rota=${id} overrides=${found.overrides.filter((override) => !override.absence)} changed=${changed} />`}
   </section>`;
 }
 

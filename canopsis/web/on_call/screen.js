@@ -2,13 +2,13 @@
 import { PageButton } from "../alarms/manual_pages.js";
 import { get } from "../base/api.js";
 import { format } from "../base/days.js";
-import { html, useEffect, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
+import { useLoaded } from "../base/loading.js";
 import { change, follow, link, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
-import { Empty, Loading } from "../ui/placeholder.js";
-import { complain } from "../ui/toast.js";
+import { Empty, NotLoaded } from "../ui/placeholder.js";
 import { ShiftBars } from "./bars.js";
 import { ROTAS, makeRota, mayForAnyRota } from "./forms.js";
 import { InactiveContacts } from "./inactive.js";
@@ -35,23 +35,12 @@ async function readAll(path, signal) {
 /** @param {{screen: import("../base/route.js").Screen}} props */
 export function OnCall({ screen }) {
   const { item } = useStore(route);
-  const [duties, setDuties] = useState(/** @type {Duty[] | null} */ (null));
-  const [turns, setTurns] = useState({ asked: 0, read: 0 });
-  const again = () => setTurns((before) => ({ ...before, asked: before.asked + 1 }));
-  useEffect(() => {
-    const ending = new AbortController();
-    const show = (/** @type {Duty[]} */ found) => {
-      setDuties(found);
-      // Only now: the rota that was shown may be gone.
-      setTurns((before) => ({ ...before, read: before.read + 1 }));
-    };
-    readAll(screen.path, ending.signal).then(show, (error) => ending.signal.aborted || complain(error));
-    const timer = setTimeout(again, FRESH);
-    return () => {
-      ending.abort();
-      clearTimeout(timer);
-    };
-  }, [turns.asked]);
+  const [changes, setChanges] = useState(0);
+  const again = () => setChanges((count) => count + 1);
+  const load = async (/** @type {AbortSignal} */ signal) => ({ duties: /** @type {Duty[]} */ (await readAll(screen.path, signal)), readAt: performance.now() });
+  const { value, error } = useLoaded(load, screen.path, { intervalMs: FRESH, revision: changes });
+  // The parts are read again only after the list, because the rota that was shown may be gone.
+  const { duties, readAt } = value ?? {};
   const made = (/** @type {string} */ id) => {
     change({ item: id });
     again();
@@ -65,15 +54,15 @@ export function OnCall({ screen }) {
       ${mayForAnyRota("POST", ROTAS) && html`<button class=${chosen ? "" : "main"} onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
     </div>
     <section class="list" tabindex="0" aria-label=${t("On call")}>
-      <${InactiveContacts} key=${turns.asked} />
-      ${chosen && html`<${Readiness} revision=${turns.read} />`}
-      ${!duties && html`<${Loading} />`}
+      <${InactiveContacts} key=${changes} />
+      ${chosen && html`<${Readiness} revision=${readAt} />`}
+      ${!duties && html`<${NotLoaded} error=${error} />`}
       ${duties && !chosen && html`<${Empty} help=${screen.help}>${t("There is no rota yet.")} ${t("Say who takes turns on call.")}<//>`}
       ${chosen && html`<table class="duties" aria-label=${t("On call now")}>
         <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap"), t("Next two weeks")].map((each) => html`<th>${each}</th>`)}</tr></thead>
-        <tbody>${duties?.map((each, place) => html`<${Row} key=${each.rota} duty=${each} revision=${place < MOST_BARS || each.rota === chosen ? turns.read : null} isChosen=${each.rota === chosen} />`)}</tbody></table>
-        <${Rota} key=${chosen} id=${chosen} turn=${turns.read} changed=${again} />
-        <${Absences} revision=${turns.read} done=${again} />`}
+        <tbody>${duties?.map((each, place) => html`<${Row} key=${each.rota} duty=${each} revision=${place < MOST_BARS || each.rota === chosen ? readAt : null} isChosen=${each.rota === chosen} />`)}</tbody></table>
+        <${Rota} key=${chosen} id=${chosen} turn=${readAt} changed=${again} />
+        <${Absences} revision=${readAt} done=${again} />`}
     </section>
   </main>`;
 }

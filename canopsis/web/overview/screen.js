@@ -10,7 +10,7 @@ import { change, filterOf, follow, link, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { OpenIncidents } from "../incidents/links.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { Card, ProblemsCard, UNHANDLED } from "./cards.js";
 import { DanglingReferences } from "./dangling.js";
 import { NoFallback, SafetyCheck } from "./safety_check.js";
@@ -44,7 +44,6 @@ export function Overview() {
     usePage("/api/v1/disk-shortages", {}, SLOW_MS),
   ];
   const [problems, unnotified, trend, duties, windows, silent, missed, shortages] = requests.map((each) => each.page);
-  const error = requests.find((each) => each.error)?.error;
   useEffect(() => finishedActions.watch(problemRequest.reload), []);
   useReloadAfterUpgrade(Boolean(state.board));
   useEffect(() => screenCount.set(isFiltered ? null : (problems?.total ?? null)), [problems, isFiltered]);
@@ -55,9 +54,8 @@ export function Overview() {
   return html`<main class="overview problems-first ${state.board ? "wall" : ""}" tabindex="0">
     <div class="tools"><h1>${t("Overview")}</h1><span class="count">${filterLabels.join(", ")}</span>
       <button class="quiet" onClick=${() => change({ board: state.board ? "" : "1" })}>${t(state.board ? "Exit the wall board" : "Wall board")}</button></div>
-    ${error && html`<p class="stale" role="alert">${t("These figures are out of date.")} ${error}</p>`}
     ${shortages?.data.map(shortageBanner)}
-    ${!problems && !error && html`<${Loading} />`}
+    ${!problems && html`<${NotLoaded} error=${problemRequest.error} />`}
     <${NoFallback} page=${missed} />
     <div class="open-incidents"><${OpenIncidents} /></div>
     <div class="tiles">
@@ -66,7 +64,7 @@ export function Overview() {
         html`<${Tile} label=${t("Unhandled problems")} count=${problems.total} tone=${worstOf(problems)} to=${unhandled}
         note=${t("{count} alarm|{count} alarms", { count: problems.alarms })} />`
       }
-      ${unnotified && html`<${UnnotifiedTile} marked=${unnotified.total} missed=${missed} filter=${filter} />`}
+      ${unnotified && html`<${UnnotifiedTile} page=${unnotified} missed=${missed} filter=${filter} />`}
       ${
         silent &&
         html`<${Tile} label=${t("Silent sources")} count=${silent.total} tone="warning" to=${{ screen: "sources" }}
@@ -95,11 +93,11 @@ const Tile = ({ label, count, tone, to, note }) =>
 
 /**
  * Counts the alarms that are marked "nobody notified" or listed by the safety check. Only a recent check makes it green.
- * @param {{marked: number, missed: Item | null, filter: Filter}} props
+ * @param {{page: Item, missed: Item | null, filter: Filter}} props
  */
-function UnnotifiedTile({ marked, missed, filter }) {
+function UnnotifiedTile({ page: { total: marked, exact }, missed, filter }) {
   const count = marked + (missed?.unmarked ?? 0);
-  const isChecked = missed !== null && !missed.stale;
+  const isChecked = missed !== null && !missed.stale && exact !== false;
   const tone = count ? "critical" : isChecked ? "calm" : "unknown";
   const listed = missed?.total ? t("{count} listed below", { count: missed.total }) : "";
   // The alarm list has only the marked alarms.

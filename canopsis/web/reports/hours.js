@@ -7,6 +7,7 @@ import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { locale, t } from "../base/text.js";
 import { daysInWords } from "../ui/periods.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { PeriodChoice } from "./screen.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -62,7 +63,7 @@ function NightChoice({ night }) {
 function Loaded({ query }) {
   const { page, error } = usePage(HOURS, query);
   return html`<section class="list" tabindex="0" aria-label=${t("Hours on call")} aria-busy=${!page && !error}>
-    ${error && html`<p class="stale" role="alert">${error}</p>`}
+    ${!page && html`<${NotLoaded} error=${error} />`}
     ${page && html`<${Hours} hours=${page.data[0]} />`}
   </section>`;
 }

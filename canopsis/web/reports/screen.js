@@ -11,6 +11,7 @@ import { language, t } from "../base/text.js";
 import { localTime, zones } from "../base/zones.js";
 import { ask } from "../forms/ask.js";
 import { DAY_MS, recentPeriods, thisWeek } from "../ui/periods.js";
+import { NotLoaded } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
 import { Report } from "./report.js";
 
@@ -27,8 +28,7 @@ export function Reports() {
   const [revision, setRevision] = useState(0);
   const { page, error } = usePage(`${REPORT}/subjects`, {}, REFRESH_MS);
   const subjects = page?.data[0];
-  if (!subjects)
-    return html`<main class="things report" aria-busy=${!error}>${error && html`<p class="stale" role="alert">${error}</p>`}</main>`;
+  if (!subjects) return html`<main class="things report"><section class="list"><${NotLoaded} error=${error} /></section></main>`;
   const chosen = Object.entries({ team, site, business_service: service }).filter(([, name]) => name);
   // Somebody with a scope has no report of everything, and begins with the first that they may see.
   const offered = Object.keys(KINDS).flatMap((kind) => subjects[kind].map((/** @type {string} */ name) => [kind, name]));
@@ -56,7 +56,7 @@ function Loaded({ query }) {
   const { page, error } = usePage(REPORT, query, REFRESH_MS);
   const people = usePage(PEOPLE, query, REFRESH_MS).page?.data ?? [];
   return html`<section class="list" tabindex="0" aria-label=${t("Reports")} aria-busy=${!page && !error}>
-    ${error && html`<p class="stale" role="alert">${error}</p>`}
+    ${!page && error && html`<${NotLoaded} error=${error} />`}
     ${!page && !error && html`<p class="empty" aria-busy="true">${t("Reading the history…")}</p>`}
     ${page && html`<${Report} report=${page.data[0]} people=${people} />`}
   </section>`;

@@ -2,7 +2,7 @@
 import { loadDirectory } from "../base/directory.js";
 import { operation } from "../base/document.js";
 import { html, useEffect } from "../base/html.js";
-import { optionalItems } from "../base/loading.js";
+import { optionalItems, useLoaded } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { prefer, prefs } from "../base/prefs.js";
 import { follow, link } from "../base/route.js";
@@ -13,8 +13,8 @@ import { checkConnection, connectionErrors, MAIL_SERVERS } from "../lists/connec
 import { askForNew } from "../lists/list.js";
 import { askForSettings, SETTINGS } from "../lists/notification_settings.js";
 import { open } from "../ui/dialog.js";
-import { Loading } from "../ui/placeholder.js";
-import { loadProgress, progress, STEP_NAMES, stepsLeft } from "../ui/setup_progress.js";
+import { NotLoaded } from "../ui/placeholder.js";
+import { loadProgress, progress, readProgress, STEP_NAMES, stepsLeft } from "../ui/setup_progress.js";
 import { complain } from "../ui/toast.js";
 import { askForPeople } from "./people.js";
 import { TestPage } from "./test_page.js";
@@ -107,10 +107,7 @@ export function Setup() {
   const done = stored && mailError ? { ...stored, channel: false } : stored;
   useEffect(() => void checkMailServer().catch(complain), []);
   useStore(prefs);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || loadProgress(), POLL_MS);
-    return () => clearInterval(timer);
-  }, []);
+  const { error } = useLoaded(readProgress, "setup", { intervalMs: POLL_MS });
   const left = done ? stepsLeft(done) : STEP_NAMES;
   const finished = STEP_NAMES.length - left.length;
   const status = left.length
@@ -118,7 +115,7 @@ export function Setup() {
     : t("The site is set up.");
   return html`<main class="setup" tabindex="0"><div>
     <h1>${t("Set-up")}</h1>
-    ${!done && html`<${Loading} />`}
+    ${!done && html`<${NotLoaded} error=${error} />`}
     ${
       done &&
       html`<p role="status">${status}</p>

@@ -74,7 +74,7 @@ function Deliveries({ service, close }) {
     <ol class="ladder">${page && [...page.data].reverse().map(rung)}</ol>
     ${alarm?.ack && html`<p class="works">${t("{name} acknowledged: it works.", { name: personName(alarm.ack.author) })}</p>`}
     ${isDelivered && !alarm?.ack && html`<p>${t("Now ask the recipient to press Acknowledge in the message.")}</p>`}
-    ${alarm && !page?.total && html`<p><small>${t("No message yet. A rule waits 5 seconds, unless it sets another delay.")}</small></p>`}
+    ${alarm && page?.total === 0 && html`<p><small>${t("No message yet. A rule waits 5 seconds, unless it sets another delay.")}</small></p>`}
     ${error && html`<p class="error">${error}</p>`}
     ${alarm && html`<p><a href=${link({ item: alarm._id })} onClick=${showAlarm}>${t("See who is notified next, and why")}</a></p>`}
   </div>`;

@@ -4,7 +4,8 @@ import { usePage } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
 import { brief, number, t } from "../base/text.js";
 import { Moment } from "../ui/format.js";
-import { Loading } from "../ui/placeholder.js";
+import { NotLoaded } from "../ui/placeholder.js";
+import { asSearchText } from "../ui/query.js";
 
 /** @typedef {Record<string, any>} Item */
 
@@ -13,15 +14,14 @@ const MAX_ROWS = 100;
 
 export function Sources() {
   const [search, setSearch] = useState("");
-  const { page, error } = usePage("/api/v1/source-health", { search, limit: MAX_ROWS }, REFRESH_MS);
+  const { page, error } = usePage("/api/v1/source-health", { search: asSearchText(search), limit: MAX_ROWS }, REFRESH_MS);
   const hidden = page ? page.total - page.data.length : 0;
   const empty = search ? t("No source matches.") : t("No events yet. Connect a tool under Settings › Set-up.");
   return html`<main class="source-health" tabindex="0">
     <div class="tools"><h1>${t("Sources")}</h1>${page && html`<span class="count">${number(page.total)}</span>`}
       <input type="search" aria-label=${t("Search")} placeholder=${t("Search")} value=${search}
         onInput=${(/** @type {any} */ event) => setSearch(event.currentTarget.value)} /></div>
-    ${error && html`<p class="error" role="alert">${t("These figures are out of date.")} ${error}</p>`}
-    ${!page && !error && html`<${Loading} />`}
+    ${!page && html`<${NotLoaded} error=${error} />`}
     ${page?.total === 0 && html`<p class="empty">${empty}</p>`}
     ${page?.data.map((/** @type {Item} */ source) => html`<${Source} key=${source.id} source=${source} />`)}
     ${hidden > 0 && html`<p class="empty">${t("{count} more", { count: hidden })}</p>`}

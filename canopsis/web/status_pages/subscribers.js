@@ -7,6 +7,8 @@ import { may } from "../base/me.js";
 import { number, t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
 import { FileButton } from "../ui/file_button.js";
+import { NotLoaded } from "../ui/placeholder.js";
+import { asSearchText } from "../ui/query.js";
 import { serviceChoice } from "./update_form.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -24,8 +26,7 @@ const STATES = { subscribed: { label: "Subscribed" }, unconfirmed: { label: "Not
 export function Subscribers({ page, changed }) {
   const path = SUBSCRIBERS.replace("{rule_id}", page.id);
   const [search, setSearch] = useState("");
-  const { page: found, error } = usePage(path, { search, limit: MAX_SHOWN }, REFRESH_MS, SUBSCRIBERS);
-  if (!found) return error && html`<p class="error" role="alert">${error}</p>`;
+  const { page: found, error } = usePage(path, { search: asSearchText(search), limit: MAX_SHOWN }, REFRESH_MS, SUBSCRIBERS);
 
   const add = () =>
     ask(
@@ -52,15 +53,16 @@ export function Subscribers({ page, changed }) {
     ${subscriber.queued > 0 && html`<p>${t("Queued mails: {count}", { count: subscriber.queued })}</p>`}
     ${subscriber.error && html`<p class="error">${subscriber.error}</p>`}
     ${may(operation("DELETE", `${SUBSCRIBERS}/{subscriber_id}`)) && html`<button class="quiet" onClick=${() => remove(subscriber)}>${t("Remove")}</button>`}</li>`;
-  const hidden = found.total - found.data.length;
+  const hidden = found ? found.total - found.data.length : 0;
   const searchBox = html`<input type="search" aria-label=${t("Find a subscriber")} placeholder=${t("Find a subscriber")}
     value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.currentTarget.value)} />`;
-  return html`<h3>${t("Subscribers")} (${number(found.total)})</h3>
+  return html`<h3>${t("Subscribers")}${found && ` (${number(found.total)})`}</h3>
     ${page.subscriptions ? html`<${MailServerWarning} id=${page.mail_server} />` : html`<p>${t("To mail its updates, edit the page and turn on its subscriptions.")}</p>`}
     ${page.subscriptions && may(operation("POST", SUBSCRIBERS)) && html`<button onClick=${add}>${t("Add a subscriber")}</button>`}
     ${page.subscriptions && may(operation("POST", IMPORTS)) && html` <${FileButton} label=${t("Import a file")} accept=".csv,.tsv,.txt" onRead=${importFile} />`}
     ${(hidden > 0 || search) && searchBox}
-    <ol class="steps">${found.data.map(row)}</ol>
+    ${!found && html`<${NotLoaded} error=${error} />`}
+    <ol class="steps">${found?.data.map(row)}</ol>
     ${hidden > 0 && html`<p>${t("{count} more", { count: hidden })}</p>`}`;
 }
 
@@ -82,7 +84,8 @@ function MailServerWarning({ id = "default" }) {
   const servers = usePage("/api/v1/mail-servers", { search: id }).page;
   const isMissing = servers && !servers.data.some((/** @type {Item} */ each) => each.id === id);
   return (
-    isMissing && html`<p class="error">${t("No mail can be sent. Add a mail server with the id {id} under Notifications.", { id })}</p>`
+    isMissing &&
+    html`<p class="error">${t("No mail can be sent. Add a mail server with the id {id} under On call › Configure › Mail servers.", { id })}</p>`
   );
 }
 

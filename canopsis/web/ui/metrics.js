@@ -1,8 +1,7 @@
 /** Metric charts. */
 import { get } from "../base/api.js";
-import { operation } from "../base/document.js";
-import { html, useEffect, useRef, useState } from "../base/html.js";
-import { may } from "../base/me.js";
+import { html, useEffect, useMemo, useRef, useState } from "../base/html.js";
+import { mayRead, useLoaded, usePage } from "../base/loading.js";
 import { locale, number, t } from "../base/text.js";
 
 /** @typedef {{entity_id: string, metric: string, unit: string | null}} Metric */
@@ -20,17 +19,13 @@ const SPANS = [["1 h", 3600], ["1 d", 86400], ["7 d", 604800]];
  * @param {{query: import("../base/api.js").Query, of?: boolean, heading?: string}} props `of` names the entity of each
  */
 export function Metrics({ query, of = false, heading = "" }) {
-  const [names, setNames] = useState(/** @type {Metric[]} */ ([]));
+  /** @type {Metric[]} */
+  const names = usePage("/api/v1/metrics", query).page?.data ?? [];
   const [span, setSpan] = useState(86400);
-  const [lines, setLines] = useState(/** @type {Record<string, Lines>} */ ({}));
-  useEffect(() => {
-    const events = operation("GET", "/api/v1/events");
-    const newest = { entity_id: query.entity_id, event_type: "check,perf", limit: 1 };
-    if (query.entity_id && names.length && may(events)) get("/api/v1/events", newest).then((found) => setLines(linesOf(found.data[0])), () => setLines({}));
-  }, [query.entity_id, names.length]);
-  useEffect(() => {
-    if (may(operation("GET", "/api/v1/metrics"))) get("/api/v1/metrics", query).then((found) => setNames(found.data), () => setNames([]));
-  }, [JSON.stringify(query)]);
+  const newest = { entity_id: query.entity_id, event_type: "check,perf", limit: 1 };
+  const hasThresholds = Boolean(query.entity_id) && names.length > 0 && mayRead("/api/v1/events");
+  const { value: events } = useLoaded(hasThresholds && ((signal) => get("/api/v1/events", newest, signal)), newest);
+  const lines = useMemo(() => linesOf(events?.data[0]), [events]);
   if (!names.length) return "";
   return html`<section class="metrics"><h3>${t("Metrics")}${heading && `: ${heading}`}</h3>
     <div class="choice" role="group" aria-label=${t("Time range")}>${SPANS.map(([label, seconds]) => html`<button aria-pressed=${span === seconds} onClick=${() => setSpan(seconds)}>${t(label)}</button>`)}</div>
@@ -68,26 +63,21 @@ async function pointsOf(path, span) {
 /** @param {Metric & {span: number, of: boolean, lines: Lines}} props */
 function Plot({ entity_id, metric, unit, span, of, lines }) {
   const box = useRef(/** @type {any} */ (null));
-  const [last, setLast] = useState("");
+  const path = `/api/v1/metrics/${encodeURIComponent(entity_id)}/${encodeURIComponent(metric)}`;
+  const { value: series, error } = useLoaded(async () => {
+    const [{ default: UPlot }, { span: shown, points }] = await Promise.all([import("../vendor/uplot.js"), pointsOf(path, span)]);
+    // A point stands for several: the newest of them is how it is now.
+    const newest = points.length ? (await get(path, { from: Math.floor(points.at(-1)[0]) })).data : [];
+    return { UPlot, shown, points, current: newest.at(-1)?.[1] ?? null };
+  }, [path, span]);
   useEffect(() => {
-    /** @type {{destroy: () => void} | undefined} */
-    let plot;
-    let over = false;
-    const draw = async () => {
-      const path = `/api/v1/metrics/${encodeURIComponent(entity_id)}/${encodeURIComponent(metric)}`;
-      const [{ default: UPlot }, { span: shown, points }] = await Promise.all([import("../vendor/uplot.js"), pointsOf(path, span)]);
-      // A point stands for several: the newest of them is how it is now.
-      const newest = points.length ? (await get(path, { from: Math.floor(points.at(-1)[0]) })).data : [];
-      if (over) return;
-      if (newest.length) setLast(`${number(newest.at(-1)[1])} ${unit ?? ""}`);
-      plot = new UPlot(options(box.current, shown, lines), [points.map((/** @type {any} */ each) => each[0]), points.map((/** @type {any} */ each) => each[1])], box.current);
-    };
-    draw().catch(() => setLast(t("no points")));
-    return () => {
-      over = true;
-      plot?.destroy();
-    };
-  }, [entity_id, metric, span, lines]);
+    if (!series) return undefined;
+    const { UPlot, shown, points } = series;
+    const plot = new UPlot(options(box.current, shown, lines), [points.map((/** @type {any} */ each) => each[0]), points.map((/** @type {any} */ each) => each[1])], box.current);
+    return () => plot.destroy();
+  }, [series, lines]);
+  let last = error ? t("This could not be loaded.") : t("Loading…");
+  if (series) last = series.current === null ? t("no points") : `${number(series.current)} ${unit ?? ""}`;
   const name = of ? `${entity_id.replace(/^\w+:/, "")}: ${metric}` : metric;
   return html`<figure><figcaption>${name} <b>${last}</b>
     ${lines.map(([at, state]) => html` <small>${t(state)} ${number(at)}</small>`)}</figcaption><div ref=${box} role="img" aria-label=${`${name}: ${last}`}></div></figure>`;

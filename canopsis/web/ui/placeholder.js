@@ -5,6 +5,13 @@ import { ManualLink } from "./manual_link.js";
 
 export const Loading = () => html`<p class="empty" aria-busy="true">${t("Loading…")}</p>`;
 
+/**
+ * Stands for data that has not arrived: it is either still loading, or its request has failed.
+ * @param {{error: string}} props
+ */
+export const NotLoaded = ({ error }) =>
+  error ? html`<p class="empty error" role="alert">${t("This could not be loaded.")} ${error}</p>` : html`<${Loading} />`;
+
 /** @param {{help: string, children: any}} props `children` say what to do; `help` is a page of the manual */
 export const Empty = ({ help, children }) => html`<p class="empty">${children} <${ManualLink} page=${help}>${t("See the manual")}<//></p>`;
 

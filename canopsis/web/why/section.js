@@ -1,9 +1,9 @@
 /** The part of an alarm's page that says who was told, who was not and why, and who is next. */
 import { getOne } from "../base/api.js";
 import { destinationInWords, recipientName } from "../base/directory.js";
-import { operation, placeOf } from "../base/document.js";
+import { placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
-import { may } from "../base/me.js";
+import { mayRead, useLoaded } from "../base/loading.js";
 import { brief, number, t } from "../base/text.js";
 import { Findings, reasonOf, ruleOf, throughOf, Time, untilOf, wordsOf } from "./findings.js";
 import { TimelineButton } from "./timeline.js";
@@ -38,20 +38,10 @@ const listed = (names) => names.join(", ");
  * @param {Item} alarm
  */
 export function useExplanation(alarm) {
-  const [found, setFound] = useState(/** @type {Item | null} */ (null));
-  const [looks, setLooks] = useState(0);
-  useEffect(() => {
-    if (!may(operation("GET", WHY))) return undefined;
-    const ending = new AbortController();
-    let timer = 0;
-    const next = (/** @type {Item | null} */ answer) => {
-      if (ending.signal.aborted) return;
-      if (answer) setFound(answer);
-      timer = setTimeout(() => setLooks(looks + 1), answer && isBusy(answer) ? SOON : LATER);
-    };
-    getOne(placeOf(WHY, alarm._id), ending.signal).then(next, () => next(null));
-    return () => (ending.abort(), clearTimeout(timer));
-  }, [alarm._id, alarm.rev, looks]);
+  const [intervalMs, setIntervalMs] = useState(LATER);
+  const load = mayRead(WHY) && ((/** @type {AbortSignal} */ signal) => getOne(placeOf(WHY, alarm._id), signal));
+  const { value: found } = useLoaded(load, alarm._id, { intervalMs, revision: alarm.rev });
+  useEffect(() => setIntervalMs(found && isBusy(found) ? SOON : LATER), [found]);
   return found;
 }
 
