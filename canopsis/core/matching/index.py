@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import preconditions
 from canopsis.core.matching.pattern import Matcher, Reader
-from canopsis.core.matching.preconditions import Clause, Key, Pattern
-from canopsis.core.matching.regex import Regex, RegexSet
+from canopsis.core.matching.preconditions import Clause, Pattern, RegexKey, ValueKey
+from canopsis.core.matching.regex import RegexSet
 
 Positions = tuple[int, ...]
 Values = dict[tuple[bool, object], Positions]
@@ -19,26 +19,22 @@ class Index:
     def __init__(self, given: Sequence[Pattern]) -> None:
         known = list(given)
         key_counts = preconditions.count_keys(known)
-        keyed: dict[Key, list[int]] = defaultdict(list)
-        by_regex: dict[str, list[tuple[Regex, int]]] = defaultdict(list)
+        by_value: dict[ValueKey, list[int]] = defaultdict(list)
+        by_regex: dict[str, dict[str, list[int]]] = defaultdict(dict)
         unindexed: list[int] = []
         for position, pattern in enumerate(known):
             keys = preconditions.keys_of(pattern, key_counts)
-            regex = preconditions.regex_of(pattern) if keys is None else None
-            for key in keys or ():
-                keyed[key].append(position)
-            if regex is not None:
-                by_regex[regex[0]].append((regex[1], position))
-            elif keys is None:
+            if keys is None:
                 unindexed.append(position)
-        self._field_tables = _field_tables(keyed)
+            for key in keys or ():
+                if isinstance(key, RegexKey):
+                    by_regex[key.field].setdefault(key.expression, []).append(position)
+                else:
+                    by_value[key].append(position)
+        self._field_tables = _field_tables(by_value)
         self._searches = [
-            (
-                patterns.reader(field),
-                RegexSet([regex for regex, _ in regex_entries]),
-                [position for _, position in regex_entries],
-            )
-            for field, regex_entries in by_regex.items()
+            (patterns.reader(field), RegexSet(list(by_expression)), list(by_expression.values()))
+            for field, by_expression in by_regex.items()
         ]
         self._shared, self._always = _group_by_condition(known, unindexed)
 
@@ -54,15 +50,15 @@ class Index:
         for read, regexes, positions in self._searches:
             value = read(subject)
             for item in value if isinstance(value, list) else (value,):
-                if type(item) is str and (matching := regexes.matching(item)):
-                    matched.update(positions[regex_index] for regex_index in matching)
+                for regex_index in regexes.matching(item) if type(item) is str else ():
+                    matched.update(positions[regex_index])
         for matches, places in self._shared:
             if matches(subject):
                 matched.update(places)
         return sorted(matched) if matched else []
 
 
-def _field_tables(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:
+def _field_tables(keyed: dict[ValueKey, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:
     """Build lookup tables from a field's value to the positions of the patterns that require that value.
 
     Each field gives a tuple: a function that reads the field, a table for strings only, and a table for all values.

@@ -1,20 +1,30 @@
 """Extracts necessary conditions from patterns, so that the index can skip the patterns that cannot match.
 
-A *key* is a required field value: ``(field, is_boolean, value)``. The flag keeps true distinct from 1.
+A *key* is something that a pattern requires of a field: a value, or a match of a regular expression.
 """
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
-from canopsis.core.matching import wildcards
-from canopsis.core.matching.regex import Regex, compile_generated
-from canopsis.core.matching.regex import compile as compile_regex
+from canopsis.core.matching import regex, wildcards
 
-Key = tuple[str, bool, object]
+MAX_SHARED_VALUE = 8
+"""A value is a better key than a regular expression, which is slower to look up, unless more patterns use it."""
+
+
+class RegexKey(NamedTuple):
+    field: str
+    expression: str
+
+
+ValueKey = tuple[str, bool, object]
+"""A field, whether the value is a boolean, and the value. The flag keeps true distinct from 1."""
+
+Key = ValueKey | RegexKey
 Pattern = Mapping[str, Any]
 """A pattern that ``pattern.compile`` accepts."""
 
@@ -28,25 +38,26 @@ class Clause:
 
 
 def count_keys(patterns: list[Pattern]) -> Counter[Key]:
-    """Count, for each index key (a field and a value), how many of the patterns use it."""
+    """Count, for each index key, how many of the patterns use it."""
     return Counter(key for pattern in patterns for key in {key for keys in _key_sets(pattern) for key in keys})
 
 
 def keys_of(pattern: Pattern, key_counts: Counter[Key]) -> frozenset[Key] | None:
-    """Choose the exact field values (keys) to index a pattern under, preferring those that few patterns use.
+    """Choose the keys to index a pattern under, preferring those that few patterns use.
 
-    Whatever matches the pattern has at least one of them. Return None if the pattern requires no exact value.
+    Whatever matches the pattern has at least one of them. Return None if the pattern requires none.
     """
     key_sets = list(_key_sets(pattern, key_counts))
     return min(key_sets, key=lambda keys: _weight(keys, key_counts)) if key_sets else None
 
 
 def _weight(keys: frozenset[Key], key_counts: Counter[Key]) -> tuple[int, int]:
-    return max((key_counts[key] for key in keys), default=0), len(keys)
+    uses = (key_counts[key] + (MAX_SHARED_VALUE if type(key) is RegexKey else 0) for key in keys)
+    return max(uses, default=0), len(keys)
 
 
 def _key_sets(pattern: Pattern, key_counts: Counter[Key] | None = None) -> Iterator[frozenset[Key]]:
-    """Yield sets of required field values (index keys). Whatever matches the pattern has a value from each set."""
+    """Yield sets of index keys. Whatever matches the pattern has a key from each set."""
     for field, value in pattern.items():
         if field == "$and":
             for part in value:
@@ -58,7 +69,7 @@ def _key_sets(pattern: Pattern, key_counts: Counter[Key] | None = None) -> Itera
 
 
 def _keys_of_or(parts: list[list[frozenset[Key]]], key_counts: Counter[Key] | None) -> Iterator[frozenset[Key]]:
-    """Yield one set of index keys (required field values) for an ``$or``, or nothing if a branch has no keys.
+    """Yield one set of index keys for an ``$or``, or nothing if a branch has no keys.
 
     ``parts`` holds each branch's candidate sets. The result is the union of each branch's least used set.
     """
@@ -83,35 +94,15 @@ def _keys_of_condition(field: str, condition: object) -> Iterator[frozenset[Key]
     for value in condition.get("$all", ()):
         if value is not None:
             yield frozenset((_key(field, value),))
+    if "$regex" in condition:
+        yield frozenset((RegexKey(field, regex.with_flags(condition["$regex"], condition.get("$options", ""))),))
+    for operator, translate in wildcards.OPERATORS.items():
+        if operator in condition:
+            yield frozenset((RegexKey(field, translate(condition[operator], field)),))
 
 
-def _key(field: str, value: object) -> Key:
+def _key(field: str, value: object) -> ValueKey:
     return field, type(value) is bool, value
-
-
-def regex_of(pattern: Pattern) -> tuple[str, Regex] | None:
-    """Return a field and a regular expression that it must match for the pattern to match, or None."""
-    for field, value in _fields(pattern):
-        for regex in _regexes(field, value) if type(value) is dict else ():
-            return field, regex
-    return None
-
-
-def _regexes(field: str, condition: Pattern) -> Iterator[Regex]:
-    for operator, operand in condition.items():
-        if operator == "$regex":
-            yield compile_regex(operand, field, condition.get("$options", ""))
-        elif operator in wildcards.OPERATORS:
-            yield compile_generated(wildcards.OPERATORS[operator](operand, field))
-
-
-def _fields(pattern: Pattern) -> Iterator[tuple[str, object]]:
-    for field, value in pattern.items():
-        if field == "$and":
-            for part in value:
-                yield from _fields(part)
-        elif field[0] != "$":
-            yield field, value
 
 
 def clauses(pattern: Pattern) -> list[Clause]:

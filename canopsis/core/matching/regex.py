@@ -1,7 +1,9 @@
 """Regular expressions written by users. RE2 matches them in linear time."""
 
+import re
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import takewhile
 from typing import Any
 
 import re2
@@ -14,6 +16,12 @@ MAX_REGEX = 1000
 FLAGS = "ims"
 
 _ALLOWED = f"a regular expression (RE2) of at most {MAX_REGEX} characters"
+
+_MAX_PREFIX_BYTES = 200
+_ANCHORED = re.compile(r"\^(?!(?:\(\?[a-zA-Z-]*\))*[*?{])")
+"""Matches an expression that begins with ``^``, unless a repetition makes that optional."""
+_SYNTAX = re.compile(r"\\.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*+\]|[()|]", re.DOTALL)
+"""Matches escapes, character classes, parentheses and ``|``."""
 
 
 type _Compiled = Any
@@ -52,6 +60,32 @@ class Regex:
         match = self._search(replace_surrogates(value))
         return None if match is None else {name: text for name, text in match.groupdict().items() if text is not None}
 
+    def required_prefix(self) -> str:
+        """Return a text with which every matching value begins. It is empty if none is known."""
+        if not _is_anchored(self.text):
+            return ""
+        try:
+            lowest, highest = re2.compile(f"(?:{self.text})(?s:.*)", _OPTIONS).possiblematchrange(_MAX_PREFIX_BYTES)
+        except re2.error:
+            return ""
+        shared = bytes(
+            byte for byte, _ in takewhile(lambda pair: pair[0] == pair[1], zip(lowest, highest, strict=False))
+        )
+        # The shared bytes can end inside a character.
+        return shared.decode(errors="ignore")
+
+
+def _is_anchored(text: str) -> bool:
+    """Return True only for an expression that can match nowhere but at the start of a value."""
+    if not _ANCHORED.match(text) or "\\Q" in text:
+        return False
+    depth = 0
+    for part in _SYNTAX.findall(text):
+        depth += (part == "(") - (part == ")")
+        if part == "|" and not depth:
+            return False
+    return True
+
 
 _MAX_CACHED_LENGTH = 200
 
@@ -68,12 +102,16 @@ def compile(text: object, path: str, options: object = "") -> Regex:
         raise InvalidPattern(path, text, _ALLOWED)
     if type(options) is not str or not set(options) <= set(FLAGS):
         raise InvalidPattern(f"{path}.$options", options, "letters of i, m, s")
-    flagged = f"(?{''.join(sorted(set(options)))}){text}" if options else text
+    flagged = with_flags(text, options)
     try:
         return Regex(flagged, re2.compile(flagged, _OPTIONS))
     except (re2.error, UnicodeError) as error:
         why = error.args[0].decode("utf-8", "replace") if isinstance(error, re2.error) else str(error)
         raise InvalidPattern(path, text, f"{_ALLOWED} ({why})") from None
+
+
+def with_flags(text: str, options: str) -> str:
+    return f"(?{''.join(sorted(set(options)))}){text}" if options else text
 
 
 def compile_generated(text: str) -> Regex:
@@ -82,15 +120,15 @@ def compile_generated(text: str) -> Regex:
 
 
 class RegexSet:
-    """Finds which of many expressions match a text, in one pass over it."""
+    """Finds which of many valid expressions match a text, in one pass over it."""
 
     __slots__ = ("_sets", "_single")
 
-    def __init__(self, regexes: Sequence[Regex]) -> None:
+    def __init__(self, expressions: Sequence[str]) -> None:
         self._sets: list[tuple[int, _Compiled]] = []
         """RE2's sets, each with the position of its first expression."""
         self._single: list[tuple[int, Regex]] = []
-        self._add(regexes, 0)
+        self._add(expressions, 0)
 
     def matching(self, text: str) -> list[int]:
         """Return the list indexes of the expressions that match anywhere in ``text``, in any order."""
@@ -100,19 +138,19 @@ class RegexSet:
                 positions += [first + match for match in matches]
         return positions
 
-    def _add(self, regexes: Sequence[Regex], first: int) -> None:
+    def _add(self, expressions: Sequence[str], first: int) -> None:
         compiled = re2.Set.SearchSet(_OPTIONS)
         try:
-            for regex in regexes:
-                compiled.Add(regex.text)
+            for expression in expressions:
+                compiled.Add(expression)
             # This fails if the set needs too much memory. A set that compiles cannot fail while it matches.
             compiled.Compile()
         except re2.error:
-            if len(regexes) == 1:
-                self._single.append((first, regexes[0]))
+            if len(expressions) == 1:
+                self._single.append((first, compile_generated(expressions[0])))
                 return
-            half = len(regexes) // 2
-            self._add(regexes[:half], first)
-            self._add(regexes[half:], first + half)
+            half = len(expressions) // 2
+            self._add(expressions[:half], first)
+            self._add(expressions[half:], first + half)
         else:
             self._sets.append((first, compiled))

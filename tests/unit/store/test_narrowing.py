@@ -20,6 +20,8 @@ def stored(name):
         ({"$or": [HOST, {"tags": {"$all": ["a"]}}]}, {"$or": [HOST, {"tags": {"$in": ["a"]}}]}),
         ({"$or": [HOST, {"team": {"$ne": "a"}}]}, {}),
         ({"team": {"$in": ["a", None]}}, {}),
+        ({"team": {"$regex": "^(?:db[.]a|db[.]b)+$"}}, {"team": {"$regex": r"^db\."}}),
+        ({"team": {"$regex": "^db", "$options": "i"}}, {}),
         ({"team": {"$like": "a*"}} | HOST, {"$and": [{"team": {"$regex": "^a(?s:.*)$"}}, HOST]}),
     ],
 )

@@ -135,7 +135,7 @@ def test_regex_set_agrees_with_individual_regexes(text):
     ]
     regexes = [regex.compile(source, "x") for source in sources]
     expected = [position for position, expression in enumerate(regexes) if expression.found_in(text)]
-    assert sorted(regex.RegexSet(regexes).matching(text)) == expected
+    assert sorted(regex.RegexSet(sources).matching(text)) == expected
 
 
 def test_regexes_are_matched_individually_if_the_set_does_not_compile(monkeypatch):
