@@ -5,6 +5,7 @@ It rejects the writes that MongoDB rejects, and raises TypeError for what it can
 """
 
 import operator
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -18,6 +19,7 @@ from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, O
 
 _CODEC = bson.CodecOptions(tz_aware=True)
 _COMPARISONS = {"$gt": operator.gt, "$gte": operator.ge, "$lt": operator.lt, "$lte": operator.le}
+_COMBINATIONS = {"$or": any, "$and": all, "$nor": lambda results: not any(results)}
 _INDEXED_FIELDS = ("_id", "entity_id", "ids", "entities")
 
 
@@ -194,7 +196,7 @@ def _values_at(document: Document, path: str) -> list[Any]:
 def _matches(document: Document, condition: Document) -> bool:
     for field, test in condition.items():
         if field.startswith("$"):
-            is_met = {"$or": any, "$and": all}[field](_matches(document, part) for part in test)
+            is_met = _COMBINATIONS[field](_matches(document, part) for part in test)
         else:
             is_met = _passes(_values_at(document, field), test)
         if not is_met:
@@ -215,6 +217,8 @@ def _passes_operator(values: list[Any], name: str, operand: Any) -> bool:
         return not set(operand).isdisjoint(values or [None])
     if name in ("$ne", "$not"):
         return not _passes(values, operand)
+    if name == "$regex":
+        return any(isinstance(value, str) and re.search(operand, value) for value in values)
     if name == "$exists":
         return bool(values) == operand
     raise TypeError(f"the memory store does not support {name}")

@@ -1,5 +1,6 @@
 """Serves open alarms through Alertmanager's API v2, for clients such as Nagstamon, karma and ``amtool``."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Annotated, Any
 
@@ -8,13 +9,15 @@ from flask import Response
 
 from canopsis import __version__
 from canopsis.api.compatibility import silences, snoozes
-from canopsis.api.compatibility.label_matchers import Matcher, firing_alarms, labels_of, read, time_text
+from canopsis.api.compatibility.firing_alerts import firing_alarms
+from canopsis.api.compatibility.label_matchers import Matcher, labels_of, read, time_text
 from canopsis.api.events.routes import EventResult
 from canopsis.api.events.sources_routes import ALERTMANAGER_RESPONSES, receive_as_alertmanager
 from canopsis.api.http.body import JSON, MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.responses import bare
+from canopsis.api.http.responses import bare, bare_pieces
+from canopsis.api.json_encoding import EncodedArray, encode
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.messages.message_content import is_web_url
@@ -88,7 +91,10 @@ class AlertmanagerAlert(msgspec.Struct):
     bounded=True,
 )
 def alerts(call: Call) -> Response:
-    return bare(list(_matching_alerts(call)))
+    array = EncodedArray(call.reserve)
+    for alert in _matching_alerts(call):
+        array.append(alert)
+    return bare_pieces(array.pieces())
 
 
 @resource.post(
@@ -118,12 +124,15 @@ def send_alerts(call: Call) -> Response:
     bounded=True,
 )
 def groups(call: Call) -> Response:
-    by_group: dict[str, list[AlertmanagerAlert]] = {}
+    by_name: dict[str, EncodedArray] = defaultdict(lambda: EncodedArray(call.reserve))
     for alert in _matching_alerts(call):
-        by_group.setdefault(alert.labels["alertname"], []).append(alert)
-    receiver = {"name": RECEIVER}
-    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": value} for name, value in by_group.items()]
-    return bare(shown)
+        by_name[alert.labels["alertname"]].append(alert)
+    pieces = [b"["]
+    for index, (name, array) in enumerate(by_name.items()):
+        labels, receiver = encode({"alertname": name}), encode({"name": RECEIVER})
+        pieces.append(b'%b{"labels":%b,"receiver":%b,"alerts":' % (b"," if index else b"", labels, receiver))
+        pieces += [*array.pieces(), b"}"]
+    return bare_pieces([*pieces, b"]"])
 
 
 @resource.get("/receivers", "List the only receiver.", query=ReceiversQuery, answer=Any, bare=True, bounded=True)

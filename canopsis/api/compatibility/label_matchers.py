@@ -4,35 +4,25 @@ Silences and alert filters use the same conversion, so they always select the sa
 """
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
-from typing import Any, NamedTuple
+from typing import Any
 
 import msgspec
 
-from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import worst
 from canopsis.core.alarms.labels import SENT_LABELS, labels_by_name
-from canopsis.core.alarms.single_alert import split_by_alert
 from canopsis.core.facts import INFOS
-from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import regex
 from canopsis.core.status import STATES
 from canopsis.core.subject import SOURCE_NAMES
 from canopsis.errors import InputError
-from canopsis.store import alarms
-from canopsis.store.alarms import AlarmQuery
-from canopsis.store.mongo.query import Paging
 
 Pattern = dict[str, Any]
 
-MAX_ALARMS = 10_000
-"""Maximum number of alarms read for one response. Alertmanager clients do not paginate."""
-
 ALLOWED = 'name="text", name!="text", name=~"expression" or name!~"expression"'
 
-_PAGE_SIZE = 1000
 _NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
 _QUOTED = r'"((?:[^"\\]|\\.)*)"'
 _MATCHER = re.compile(rf"\s*(?:{_QUOTED}|({_NAME.pattern}))\s*(=~|!~|!=|=)\s*(?:{_QUOTED}|([^\"]*))\s*", re.DOTALL)
@@ -221,28 +211,6 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
             msgspec.json.decode(text) for text in listed if re.fullmatch("true|false|0|-?[1-9][0-9]{0,17}", text)
         ]
     return values[0] if len(values) == 1 else {"$in": values}
-
-
-class MatchingAlarm(NamedTuple):
-    """An alarm and its matching alerts. Each of those is an alarm of its own, as ``split_by_alert`` gives it."""
-
-    alarm: Alarm
-    singles: list[Alarm]
-
-
-def firing_alarms(call: Call, wanted: Sequence[Matcher]) -> Iterator[MatchingAlarm]:
-    """Yield the open alarms with a firing alert that satisfies all label matchers. Raises InputError, StoreError."""
-    matches = patterns.compile(pattern_of(wanted))
-    count, after = 0, ""
-    while count < MAX_ALARMS:
-        paging = Paging(0, _PAGE_SIZE, "created", call.weigh, after, call.scope)
-        page = call.ask(alarms.listing, AlarmQuery(paging=paging))
-        for alarm in msgspec.convert(page.data, list[Alarm]):
-            if singles := [single for single in split_by_alert(alarm) if single.state and matches(single)]:
-                yield MatchingAlarm(alarm, singles)
-        if page.next is None:
-            return
-        count, after = count + len(page.data), str(page.next)
 
 
 def time_text(seconds: float) -> str:

@@ -12,7 +12,8 @@ from flask import Response
 
 from canopsis.api.alarms.actions import append_author
 from canopsis.api.compatibility import snoozes
-from canopsis.api.compatibility.label_matchers import Matcher, firing_alarms, read
+from canopsis.api.compatibility.firing_alerts import firing_alarms
+from canopsis.api.compatibility.label_matchers import Matcher, read
 from canopsis.api.compatibility.silence_windows import (
     AlertmanagerSilence,
     SubmittedSilence,
@@ -193,7 +194,7 @@ def _change(call: Call, wanted: SubmittedSilence, old: Document, start: float, s
 
 
 def _snooze(call: Call, wanted: SubmittedSilence, stop: float, denial: RequestError) -> str:
-    firing = list(firing_alarms(call, wanted.matchers))
+    firing = list(firing_alarms(call, wanted.matchers, all_merged=True))
     if not firing:
         detail = f"no firing alarm matches, and you cannot silence future ones: {denial}"
         raise RequestError(404, detail, {"field": "matchers"})

@@ -4,7 +4,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from canopsis.api.alarms.actions import event_of
-from canopsis.api.compatibility.label_matchers import Matcher, MatchingAlarm, firing_alarms, one_of, time_text
+from canopsis.api.compatibility.firing_alerts import MatchingAlarm, firing_alarms
+from canopsis.api.compatibility.label_matchers import Matcher, one_of, time_text
 from canopsis.api.compatibility.silence_windows import AlertmanagerSilence, SilenceStatus
 from canopsis.api.events import intake as event_intake
 from canopsis.api.http.call import Call
@@ -26,7 +27,7 @@ def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Alertmanag
     Raises InputError, StoreError.
     """
     by_id: dict[str, tuple[SnoozeMark, list[str]]] = {}
-    for alarm, singles in firing_alarms(call, wanted):
+    for alarm, singles in firing_alarms(call, wanted, only_snoozed=True):
         for silence_id, snooze in _snoozes_of(singles).items():
             by_id.setdefault(silence_id, (snooze, []))[1].append(alarm.entity_id)
     return {name: _silence(*snooze_parts) for name, snooze_parts in by_id.items()}
@@ -44,7 +45,8 @@ def _silence(snooze: SnoozeMark, entity_ids: Sequence[str]) -> AlertmanagerSilen
 
 def alarms_of(call: Call, silence_id: str) -> list[Alarm]:
     """Return the snoozed alarms that belong to a silence id. Raises StoreError."""
-    return [alarm for alarm, singles in firing_alarms(call, ()) if silence_id in _snoozes_of(singles)]
+    snoozed = firing_alarms(call, (), only_snoozed=True)
+    return [alarm for alarm, singles in snoozed if silence_id in _snoozes_of(singles)]
 
 
 def begin(call: Call, alarms: Sequence[MatchingAlarm], message: str, until: float) -> str:

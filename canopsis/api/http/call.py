@@ -131,6 +131,8 @@ class Call:
     """The events of this request that were rejected. They are counted for their source when the request ends."""
     retries: bool = False
     """Whether the client has declared that it sends the request again after a 503."""
+    reserve: SizeCheck = allow_any_size
+    """Reserves bytes of memory until the handler returns. ``weigh`` does that for documents that are yet to be read."""
 
     def ask[**P, T](self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as first argument, and return its result. Raises StoreError."""

@@ -113,6 +113,7 @@ def call_operation(
         path=path,
         content=Content() if body is None else Content(JSON, encode(body)),
         weigh=outer.weigh,
+        reserve=outer.reserve,
         scope=scope,
         via=via,
     )
@@ -211,7 +212,8 @@ def _call(
     if content is None:
         content = read(request, endpoint.body, lease) if endpoint.body and lease else Content()
     retries = request.headers.get(RETRIES_HEADER, "").lower() == "true"
-    return Call(site, endpoint, admitted[0], query, path, content, weigh, admitted[1], retries=retries)
+    reserve = allow_any_size if lease is None else lease.grow
+    return Call(site, endpoint, admitted[0], query, path, content, weigh, admitted[1], retries=retries, reserve=reserve)
 
 
 def _memory_reserver(lease: Lease | None) -> SizeCheck:

@@ -25,6 +25,11 @@ def bare(data: object, status: int = 200) -> Response:
     return Response(encode(data), status, content_type="application/json")
 
 
+def bare_pieces(pieces: Sequence[bytes]) -> Response:
+    """Return a response like ``bare`` for JSON that is already encoded, without copying it."""
+    return Response(pieces, headers={"Content-Length": str(sum(map(len, pieces)))}, content_type="application/json")
+
+
 def calendar(content: str, name: str) -> Response:
     """Return an iCalendar download. ``name`` becomes the file name and must be a plain id."""
     headers = {"Content-Disposition": f'attachment; filename="{name}.ics"'}

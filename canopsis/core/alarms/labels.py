@@ -7,7 +7,9 @@ their recovery, as a list of strings:
 - ``name`` alone if the alerts differ in that label.
 """
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
+from itertools import chain
 
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alarm import Alert
@@ -40,6 +42,8 @@ def labels_by_name(texts: Sequence[str]) -> dict[str, str]:
 
 
 def without_replica(labels: Mapping[str, str]) -> dict[str, str]:
+    if REPLICA_LABELS.isdisjoint(labels):
+        return dict(labels)
     return {name: value for name, value in labels.items() if name not in REPLICA_LABELS}
 
 
@@ -85,13 +89,31 @@ def combined_labels(firing: Sequence[Alert], previous: list[str] | None) -> list
     if not firing:
         # A silence also covers the recovery of the alerts that it matched.
         return previous
-    of_alerts = [labels_by_name(alert.labels) for alert in firing]
     # The names of earlier alerts stay. Otherwise a matcher would fall back to the tags that the first alert left.
-    names = set(labels_by_name(previous or ())).union(*of_alerts)
+    texts: dict[str, set[str]] = {name: set() for name in labels_by_name(previous or ())}
+    alert_counts, differing = Counter[str](), set[str]()
+    # The alerts share most of their labels, so each distinct one is parsed only once.
+    for text, count in Counter(chain.from_iterable(map(_list_own_labels, firing))).items():
+        name, separator, _ = text.partition("=")
+        values = texts.setdefault(name, set())
+        if separator:
+            values.add(text)
+            alert_counts[name] += count
+        else:
+            differing.add(name)
     combined = []
-    for name in sorted(names):
-        values = sorted({labels.get(name, "") for labels in of_alerts})
-        combined += [f"{name}={value}" for value in values]
-        if len(values) > 1:
+    for name, values in sorted(texts.items()):
+        if alert_counts[name] < len(firing):
+            values.add(f"{name}=")
+        combined += sorted(values)
+        if len(values) > 1 or name in differing:
             combined.append(name)
     return combined or None
+
+
+def _list_own_labels(alert: Alert) -> Sequence[str]:
+    """Return an alert's labels. Merged alerts give one value for each name, and the name alone if they differ in it."""
+    if alert.overflow is None:
+        return alert.labels
+    texts = {name: f"{name}={value}" for name, value in labels_by_name(alert.labels).items()}
+    return [*texts.values(), *(name for name, text in texts.items() if text not in alert.overflow.common_labels)]

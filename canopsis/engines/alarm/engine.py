@@ -219,6 +219,9 @@ class AlarmEngine(Engine):
         effects.write = writes
         return effects
 
+    def next_beat_at(self) -> float:
+        return 0.0 if self._sweep.is_unfinished else inf
+
     def urgency_filter(self, ctx: Context) -> Callable[[Sequence[Event]], Sequence[bool]] | None:
         outage = self._storms.current_outage(ctx.now)
         return partial(outage.find_urgent, ctx=ctx) if outage.down_hosts else None

@@ -9,7 +9,8 @@ from math import inf
 
 from msgspec import to_builtins
 
-from canopsis.core.alarms.alerts import read_alerts
+from canopsis.core import subject
+from canopsis.core.alarms.alerts import SUBJECT_FIELDS, read_alerts
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.timers import internal_event
@@ -32,6 +33,9 @@ SWEEP_DELAYS = (0.0, 6.0, 20.0)
 
 MAX_PATTERNS = 200
 """With more patterns than this, the query loads all open alarms instead."""
+
+MAX_ALARMS_PER_BEAT = 1000
+"""A sweep takes several beats, because the timers and the grouping that pages wait for run in the same thread."""
 
 Running = dict[str, tuple[MaintenanceWindow, Period]]
 
@@ -63,6 +67,12 @@ class WindowSweep:
         self._running: Running = {}
         self._last_run, self._next_change = -inf, inf
         self._sweeps: list[_Sweep] = []
+        self._unchecked: list[str] = []
+        """The ids of the alarms that the running sweep has yet to check."""
+
+    @property
+    def is_unfinished(self) -> bool:
+        return bool(self._unchecked)
 
     def events(self, now: float, ctx: Context) -> list[Event]:
         """Return a ``wake`` event for each alarm that must enter, leave or update its maintenance. Raises StoreError.
@@ -75,9 +85,7 @@ class WindowSweep:
         if from_scratch or were_edited or now >= self._next_change:
             self._compare(windows, now, from_scratch=from_scratch)
         self._last_run = now
-        due = [sweep for sweep in self._sweeps if sweep.due <= now]
-        documents = _alarms(due, windows, ctx) if due else []
-        self._sweeps = [sweep for sweep in self._sweeps if sweep.due > now]
+        documents = self._read_next_alarms(windows, now, ctx)
         # An alarm that cannot be compared is woken too, or a deleted window could go on muting it.
         stale = (
             alarm
@@ -85,6 +93,18 @@ class WindowSweep:
             if not self._failed.attempt(f"maintenance of alarm {alarm['_id']}", _is_current, alarm, windows, now)
         )
         return [internal_event(Wake, alarm_names, now) for alarm_names in stale]
+
+    def _read_next_alarms(self, windows: Windows, now: float, ctx: Context) -> list[Document]:
+        # The sweeps that fall due while another is running become one.
+        if not self._unchecked and (due := [sweep for sweep in self._sweeps if sweep.due <= now]):
+            self._unchecked = _find_alarm_ids(due, ctx)
+            self._sweeps = [sweep for sweep in self._sweeps if sweep.due > now]
+        if not self._unchecked:
+            return []
+        fields = {*subject.NAMES, *SUBJECT_FIELDS, *windows.fields}
+        documents = ctx.ask(alarms.open_with_fields, self._unchecked[:MAX_ALARMS_PER_BEAT], fields)
+        del self._unchecked[:MAX_ALARMS_PER_BEAT]
+        return documents
 
     def _compare(self, windows: Windows, now: float, *, from_scratch: bool) -> None:
         periods = [(loaded.rule, period) for loaded, period in next_periods(windows, now, self._failed)]
@@ -109,8 +129,8 @@ def _is_current(alarm: Document, windows: Windows, now: float) -> bool:
     return bool(to_builtins(find_covering_window(windows, alarm, now)) == alarm.get("maintenance"))
 
 
-def _alarms(sweeps: list[_Sweep], windows: Windows, ctx: Context) -> list[Document]:
+def _find_alarm_ids(sweeps: list[_Sweep], ctx: Context) -> list[str]:
     patterns = [pattern for sweep in sweeps for pattern in sweep.patterns]
     is_any = any(sweep.windows is None for sweep in sweeps)
     marked = None if is_any else [name for sweep in sweeps for name in sweep.windows or ()]
-    return ctx.ask(alarms.find_for_windows, patterns if len(patterns) <= MAX_PATTERNS else [{}], marked, windows.fields)
+    return ctx.ask(alarms.find_for_windows, patterns if len(patterns) <= MAX_PATTERNS else [{}], marked)

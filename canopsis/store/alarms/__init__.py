@@ -15,13 +15,12 @@ from canopsis.store.alarms.api_reads import (
     matching_ids,
     scoped_filter,
 )
+from canopsis.store.alarms.candidates import build_alarm_prefilter, find_candidates, find_for_windows, stored_field
 from canopsis.store.alarms.collection import COLLECTION, INDEXES, LEADING, RETIRED_INDEXES
 from canopsis.store.alarms.lookups import (
-    build_alarm_prefilter,
     by_ids,
     expire_renamed,
     find_due,
-    find_for_windows,
     first_followers,
     followers_of,
     last_expiry_times,
@@ -32,9 +31,9 @@ from canopsis.store.alarms.lookups import (
     open_alarm_ids,
     open_alarms,
     open_followers,
+    open_in_order,
     open_with_fields,
     set_wake_at,
-    stored_field,
     summaries_by_ids,
     with_timers,
 )
@@ -69,6 +68,7 @@ __all__ = [
     "count_open_by_state",
     "count_unnotified",
     "expire_renamed",
+    "find_candidates",
     "find_due",
     "find_for_windows",
     "first_followers",
@@ -87,6 +87,7 @@ __all__ = [
     "open_alarm_ids",
     "open_alarms",
     "open_followers",
+    "open_in_order",
     "open_with_fields",
     "scoped_filter",
     "set_wake_at",

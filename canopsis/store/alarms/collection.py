@@ -28,6 +28,9 @@ LEADING: Document = {"open": True, "followers.alarms": {"$gt": 0}}
 UNNOTIFIED: Document = {"open": True, "unnotified.since": {"$gt": 0}}
 """Matches the open alarms marked "nobody notified". A resolved alarm may keep the field, but it is ignored."""
 
+SNOOZED: Document = {"open": True, "snooze.until": {"$gt": 0}}
+WITH_SNOOZED_ALERT: Document = {"open": True, "alerts.marks.kind": "snooze"}
+
 INDEXES = (
     IndexModel([("entity_id", ASCENDING)], name="one_open", unique=True, partialFilterExpression={"open": True}),
     IndexModel([("entity_id", ASCENDING), ("created", ASCENDING), ("_id", ASCENDING)], name="by_entity"),
@@ -44,6 +47,9 @@ INDEXES = (
     _fact_index("by_team", "team"),
     _fact_index("by_owner", "owner"),
     _fact_index("by_parents", "parents"),
+    _fact_index("by_label", "alert_labels"),
+    IndexModel([("snooze.until", ASCENDING)], name="snoozed", partialFilterExpression=SNOOZED),
+    IndexModel([("alerts.marks.kind", ASCENDING)], name="snoozed_alert", partialFilterExpression=WITH_SNOOZED_ALERT),
     # A partial index needs ``open`` too: the planner only uses an index whose first field the query constrains.
     _sort_index("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )

@@ -10,7 +10,6 @@ from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core import subject
 from canopsis.core.alarms.alarm import Alarm, FailureClock, FlapHistory
-from canopsis.core.alarms.alerts import OWN_FIELDS, SUBJECT_FIELDS
 from canopsis.store.alarms.collection import (
     BATCH_SIZE,
     COLLECTION,
@@ -19,7 +18,6 @@ from canopsis.store.alarms.collection import (
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.prefilter import build_prefilter
 
 _LOG = logging.getLogger(__name__)
 
@@ -130,28 +128,6 @@ def _read_from_newest(db: Store, entity_ids: Sequence[str], field: str) -> Docum
     return {row["_id"]: row[field] for row in rows if row.get(field)}
 
 
-def find_for_windows(
-    db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
-) -> list[Document]:
-    """Return the open alarms that maintenance windows may affect, with only some of their fields.
-
-    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). Only
-    its entity's names, its alerts, its maintenance and the given ``fields`` are read. Raises StoreError.
-    """
-    choices = [build_alarm_prefilter(pattern) for pattern in patterns]
-    under_window = {"$gt": ""} if windows is None else {"$in": list(windows)}
-    choices.append({"maintenance.window": under_window})
-    if windows is None or windows:
-        choices.append({"alerts.maintenance.window": under_window})
-    # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
-    wanted: Document = (
-        {"$or": [{"$and": [{"open": True}, choice]} for choice in choices]} if all(choices) else {"open": True}
-    )
-    shown = {*subject.NAMES, *SUBJECT_FIELDS, *(name for name in fields if name in Alarm.__struct_fields__)}
-    with store_errors("reading alarms"):
-        return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE))
-
-
 def open_with_fields(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
     """Return the open alarms with these ids (None: all), with only the given ``fields``. Raises StoreError."""
     shown = {"open", *(name for name in fields if name in Alarm.__struct_fields__)}
@@ -163,6 +139,12 @@ def open_with_fields(db: Store, alarm_ids: Collection[str] | None, fields: Colle
             for document in db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE)
             if document["open"]
         ]
+
+
+def open_in_order(db: Store, alarm_ids: Sequence[str], fields: Collection[str]) -> list[Alarm]:
+    """Return the open alarms with these ids, in that order. Only ``fields`` are read. Raises StoreError."""
+    by_id = {alarm.id: alarm for alarm in _decode_valid(open_with_fields(db, alarm_ids, fields), None)}
+    return [by_id[alarm_id] for alarm_id in alarm_ids if alarm_id in by_id]
 
 
 def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
@@ -188,21 +170,6 @@ def open_followers(db: Store, cause_id: str) -> list[Alarm]:
         with suppress(msgspec.ValidationError):
             readable.append(msgspec.convert(document, Alarm))
     return readable
-
-
-def build_alarm_prefilter(pattern: Document) -> Document:
-    """Return a MongoDB filter for the alarms that may match a rule's pattern, themselves or by one of their alerts."""
-    of_alarm = build_prefilter(pattern, stored_field)
-    of_entity = build_prefilter(pattern, lambda name: None if name in OWN_FIELDS else stored_field(name))
-    return of_alarm if of_alarm == of_entity else {"$or": [of_alarm, of_entity | {"alerts.0": {"$exists": True}}]}
-
-
-def stored_field(name: str) -> str | None:
-    """Return ``name``, a field used in a rule's pattern, if MongoDB can filter alarms on it, and otherwise None."""
-    first, *rest = name.split(".")
-    is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
-    plain = (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents", "business_services")
-    return name if is_info or name in plain else None
 
 
 def with_timers(db: Store, limit: int = 1000, attempt: Attempt | None = None) -> list[Alarm]:

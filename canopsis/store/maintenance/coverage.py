@@ -155,8 +155,8 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[tup
     """Yield the open alarms that match as in the engine. If only some alerts do, also yield the worst of those."""
     matches = patterns.compile(pattern)
     fields = {name.partition(".")[0] for name in _tested_fields(pattern)} & set(Alarm.__struct_fields__)
-    wanted = alarms.build_alarm_prefilter(dict(pattern))
-    for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *SUBJECT_FIELDS, *fields}, until):
+    wanted = alarms.build_alarm_prefilter(pattern)
+    for batch in _batches(db, alarms.COLLECTION, wanted, {*_NEEDED, *SUBJECT_FIELDS, *fields}, until):
         for alarm in msgspec.convert(batch, list[Alarm]):
             if alarm.alerts:
                 values = msgspec.structs.asdict(alarm)

@@ -86,6 +86,7 @@ def test_updates_and_deletes_change_only_matching_documents(database, apply):
         ({"wake_at": {"$gt": 0, "$lte": 5}}, "a"),
         ({"wake_at": {"$not": {"$lt": 9}}}, "bc"),
         ({"$or": [{"tags": "x"}, {"cause.via": {"$ne": None}}]}, "bc"),
+        ({"$nor": [{"tags": {"$regex": "^y"}}]}, "ac"),
         ({"entity_id": {"$in": ["db", "web"]}, "tags": {"$in": ["y"]}}, "b"),
     ],
 )

@@ -175,8 +175,8 @@ class FakeContext:
         self._read("latest_check_results", *sorted(since))
         return event_log.latest_check_results(self._log_store(), since, now, depth)
 
-    def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
-        return [msgspec.to_builtins(alarm) for alarm in self.alarms.values()]
+    def coverable_alarms(self, _patterns, _windows) -> list[str]:
+        return [alarm.id for alarm in self.alarms.values()]
 
     def last_failure_clocks(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_failure_clocks", *entity_ids)
@@ -232,8 +232,8 @@ class FakeContext:
     def is_behind(self) -> bool:
         return False
 
-    def grouped_alarms(self, *_arguments: Any) -> list[Document]:
-        return []
+    def grouped_alarms(self, alarm_ids: Collection[str] | None, _fields) -> list[Document]:
+        return [msgspec.to_builtins(alarm) for alarm in self.alarms.values() if alarm.id in (alarm_ids or ())]
 
     def _read(self, *what: Any):
         self.reads.append(what)

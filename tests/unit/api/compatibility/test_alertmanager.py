@@ -15,22 +15,15 @@ from canopsis.core.matching import pattern
 from canopsis.core.role import Role
 from canopsis.store import alarms
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.alarms import AlarmQuery
 from canopsis.store.maintenance.windows import current
-from canopsis.store.mongo.query import Page
 from tests.support.critical_alarms import BEGAN, critical_alert
 from tests.unit.api.api_fakes import NOW, alarm, sha256
 
 
-def test_alert_list_continues_after_a_short_database_page(api):
-    following: dict[str, tuple[str, str | None]] = {"": ("a1", "x"), "x": ("a2", "y"), "y": ("a3", None)}
-
-    def listing(query: AlarmQuery) -> Page:
-        name, after = following[query.paging.after]
-        return Page(3, [complete_alarm(name)], next=after)
-
-    api.database.answers[alarms.listing] = listing
-    assert [alert["fingerprint"] for alert in api.get("/api/v2/alerts").json] == ["a1", "a2", "a3"]
+def store_alarms(api, documents: list[dict[str, Any]]):
+    by_id = {document["_id"]: msgspec.convert(document, Alarm) for document in documents}
+    api.database.answers[alarms.find_candidates] = lambda *_query, **_options: list(by_id)
+    api.database.answers[alarms.open_in_order] = lambda alarm_ids, _fields: [by_id[key] for key in alarm_ids]
 
 
 def complete_alarm(name: str, **facts: Any) -> dict[str, Any]:
@@ -46,7 +39,7 @@ def three_alarms(api):
         complete_alarm("b", state=1, snooze=snooze),
         complete_alarm("c", state=0),
     ]
-    api.database.answers[alarms.listing] = lambda _query: Page(3, stored_alarms)
+    store_alarms(api, stored_alarms)
     api.database.answers |= {current: lambda *_query: [], windows.get_all: lambda _ids: {}}
     api.database.roles["acting"] = Role(id="acting", rights=["alertmanager:read", "alarms:act"])
     api.database.users["bob"] = User(name="bob", roles=["acting"], authkeys=[AuthKey("main", sha256("key of bob"))])
@@ -145,7 +138,7 @@ def test_lists_are_filtered_by_receiver_labels_and_by_the_state_of_a_silence(api
 
 def test_an_alarm_in_maintenance_is_suppressed_by_its_window(api):
     mark = {"window": "reboot", "type": "maintenance", "reason": "", "author": "", "until": None}
-    api.database.page = Page(1, [complete_alarm("a", maintenance=mark)])
+    store_alarms(api, [complete_alarm("a", maintenance=mark)])
     [alert] = api.get("/api/v2/alerts?active=false").json
     assert (alert["status"]["state"], alert["status"]["silencedBy"]) == ("suppressed", ["reboot"])
     assert api.get("/api/v2/alerts?silenced=false").json == []
@@ -199,7 +192,7 @@ def shared_alarm(api, three_alarms):  # noqa: ARG001 - for its users and windows
         critical_alert("lag", BEGAN + 60, state=1, labels=("job=sql",), url="https://prom.example/lag"),
     ]
     stored = complete_alarm("a", state=2, created=BEGAN, alerts=msgspec.to_builtins(alerts))
-    api.database.answers[alarms.listing] = lambda _query: Page(1, [stored])
+    store_alarms(api, [stored])
 
 
 @pytest.mark.usefixtures("shared_alarm")

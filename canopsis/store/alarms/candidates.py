@@ -1,0 +1,127 @@
+"""Finds the open alarms that may match a pattern, themselves or by one of their alerts, without reading the others.
+
+The caller still has to apply the pattern, because MongoDB evaluates only a part of it.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from operator import itemgetter
+from typing import Any
+
+from pymongo import ASCENDING
+
+from canopsis.core import subject
+from canopsis.core.alarms.labels import SENT_LABELS
+from canopsis.core.entities.scope import Scope
+from canopsis.core.facts import INFOS
+from canopsis.store.alarms.collection import BATCH_SIZE, COLLECTION, SNOOZED, WITH_SNOOZED_ALERT
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.pages import Condition
+from canopsis.store.mongo.prefilter import build_prefilter
+
+_FIELDS_OF_ALERTS = ("state", "tags", "team", "connector", "connector_name")
+"""The fields in which an alert can differ from its alarm."""
+
+_INDEXED_FIELDS = ("entity_id", "component", "owner", "parents", SENT_LABELS)
+_LITERAL_START = re.compile(r"\^[^(]")
+_LABEL_NAME = re.compile(r"\^(\w+)=")
+
+
+def find_candidates(
+    db: Store, pattern: Mapping[str, Any], within: Scope | None = None, *, only_snoozed: bool = False
+) -> list[str]:
+    """Return the ids of the open alarms in a scope that may match a pattern, the oldest first. Raises StoreError."""
+    condition = {"$or": [SNOOZED, WITH_SNOOZED_ALERT]} if only_snoozed else build_alarm_prefilter(pattern)
+    return _find_ids(db, condition, within)
+
+
+def find_for_windows(db: Store, patterns: Sequence[Mapping[str, Any]], windows: Sequence[str] | None) -> list[str]:
+    """Return the ids of the open alarms that maintenance windows may affect. Raises StoreError.
+
+    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any).
+    """
+    alarm_ids = find_candidates(db, {"$or": list(patterns)}) if patterns else []
+    if windows is None or windows:
+        window = {"$gt": ""} if windows is None else {"$in": list(windows)}
+        under_window = {"$or": [{"maintenance.window": window}, {"alerts.maintenance.window": window}]}
+        # These come first, because the end of their window may release a page.
+        alarm_ids = _find_ids(db, {"open": True} | under_window) + alarm_ids
+    return list(dict.fromkeys(alarm_ids))
+
+
+def _find_ids(db: Store, condition: Condition, within: Scope | None = None) -> list[str]:
+    # A scan of all open alarms must follow an index whose keys do not change, or it could miss an alarm.
+    order = [("created", ASCENDING)] if "open" in condition else []
+    fields = ["created"] if within is None else ["created", "entity_id"]
+    with store_errors("reading alarms"):
+        rows = list(db[COLLECTION].find(condition, fields, sort=order, batch_size=BATCH_SIZE))
+    rows.sort(key=itemgetter("created", "_id"))
+    return [row["_id"] for row in rows if within is None or within.holds(row["entity_id"])]
+
+
+def build_alarm_prefilter(pattern: Mapping[str, Any]) -> Condition:
+    """Return a MongoDB filter for the open alarms that may match a pattern."""
+    # MongoDB uses partial indexes for an ``$or`` only if it is the entire filter, and each branch has ``open``.
+    if by_index := build_prefilter(pattern, _indexed_field, _build_indexed_filter):
+        return {"$or": [{"open": True} | branch for branch in _list_branches(by_index)]}
+    return {"open": True} | build_prefilter(pattern, _alert_field, _build_alert_filter)
+
+
+def _list_branches(condition: Condition) -> Iterator[Condition]:
+    """Yield conditions on single fields, of which one is met wherever ``condition`` is."""
+    if "$and" in condition:
+        yield from _list_branches(condition["$and"][0])
+    elif "$or" in condition:
+        for choice in condition["$or"]:
+            yield from _list_branches(choice)
+    else:
+        yield condition
+
+
+def stored_field(name: str) -> str | None:
+    """Return ``name``, a field used in a rule's pattern, if MongoDB can filter alarms on it, and otherwise None."""
+    plain = (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents", "business_services")
+    return name if _is_info(name) or name in plain else None
+
+
+def _is_info(name: str) -> bool:
+    first, *rest = name.split(".")
+    return first == INFOS and len(rest) == 1 and rest[0][:1] not in "$"
+
+
+def _indexed_field(name: str) -> str | None:
+    return name if _is_info(name) or name in _INDEXED_FIELDS else None
+
+
+def _alert_field(name: str) -> str | None:
+    return name if name in ("state", SENT_LABELS) else stored_field(name)
+
+
+def _build_indexed_filter(field: str, condition: Condition) -> Condition:
+    if field == SENT_LABELS:
+        choices = _list_label_conditions(condition)
+        return {"$or": [{field: choice} for choice in choices]} if choices else {}
+    # Without an index, each branch would scan all open alarms. An expression has one only if it begins with a literal.
+    if "$regex" in condition:
+        return {field: condition | {"$gt": ""}} if _LITERAL_START.match(condition["$regex"]) else {}
+    return {field: condition}
+
+
+def _build_alert_filter(field: str, condition: Condition) -> Condition:
+    if field in _FIELDS_OF_ALERTS:
+        return {"$or": [{field: condition}, {f"alerts.{field}": condition}]}
+    if field == SENT_LABELS:
+        return {"$or": [{field: condition}, {"alerts.labels": condition}]}
+    return {field: condition}
+
+
+def _list_label_conditions(condition: Condition) -> list[Condition]:
+    """Return conditions of which an alarm's combined labels meet one, if the labels of an alert meet ``condition``.
+
+    The combined labels lack some values of merged alerts. They then have the name of that label alone.
+    """
+    if "$in" in condition:
+        labels = [label for label in condition["$in"] if isinstance(label, str)]
+        return [{"$in": [*labels, *{label.partition("=")[0] or label for label in labels}]}]
+    name = _LABEL_NAME.match(condition["$regex"])
+    return [condition | {"$gt": ""}, {"$in": [name[1]]}] if name else []
