@@ -552,7 +552,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
 
     def has_mark(self, name: str) -> bool:
         """Whether the alarm or one of its alerts has a mark such as ``ack``."""
-        return getattr(self, name) is not None or any(alert.find_mark(name) for alert in self.alerts)
+        return getattr(self, name) is not None or any(alert.find_mark(name) for alert in self.alerts if alert.marks)
 
     @property
     def cause_id(self) -> str:

@@ -3,7 +3,7 @@
 Everything is recomputed from current data, so a ``wake`` event updates any alarm and is safe to repeat.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from typing import NamedTuple
@@ -11,7 +11,16 @@ from typing import NamedTuple
 from msgspec import structs
 
 from canopsis.core.alarms import flapping
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, EndedAlert, FailureClock, FlapHistory, Maintenance, status_of
+from canopsis.core.alarms.alarm import (
+    SYSTEM,
+    Alarm,
+    Alert,
+    EndedAlert,
+    FailureClock,
+    FlapHistory,
+    Maintenance,
+    status_of,
+)
 from canopsis.core.alarms.alerts import combined_tags, firing_alerts, rank_priority, source_tags, subjects_by_team
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
 from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
@@ -29,6 +38,12 @@ from canopsis.core.maintenance.maintenance_window import Windows, find_alert_win
 from canopsis.core.rules.rule_set import RuleSet
 
 _STATUS_STEPS = (TRANSITION_STEP_TYPES["status", True], TRANSITION_STEP_TYPES["status", False])
+
+_FIELDS_OF_ONE_ALERT = frozenset({"state", "tags", "alert_labels"})
+"""A window sees each alert's own value of these fields, whatever the other alerts make of the alarm's."""
+
+_FIELDS_FOR_ALL_ALERTS = frozenset({"state_lock", "silence", "entity_tags", "team"})
+"""These fields of an alarm change what a window sees of each alert, even if the window does not name them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +109,9 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
         if alarm.alerts:
-            _apply_rules_to_alerts(draft, before, around.rules)
+            _apply_rules_to_alerts(
+                draft, before, around.rules, judged=_find_judged(draft, change, before, around.rules)
+            )
         else:
             _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
         if type(event) is Ack and change.steps and around.rules.ack_timeout is not None:
@@ -168,13 +185,32 @@ def _start_failure_clock(draft: Draft, alert_id: str | None, at: float) -> float
     return clocks[-1].since
 
 
-def _apply_rules_to_alerts(draft: Draft, before: Alarm | None, rules: TimingRules) -> None:
+def _find_judged(draft: Draft, change: Change, before: Alarm | None, rules: TimingRules) -> dict[str, Alert]:
+    """Return by id the alerts whose window a check cannot have changed, unless it has changed the alert itself.
+
+    A window that begins, ends or is edited reaches them through a ``wake`` event.
+    """
+    if type(draft.event) is not Check or before is None or before.state_lock or before.silence:
+        return {}
+    read_from_alarm = (rules.windows.fields - _FIELDS_OF_ONE_ALERT) | _FIELDS_FOR_ALL_ALERTS
+    if not read_from_alarm.isdisjoint(change.fields) or not read_from_alarm.isdisjoint(draft.fields):
+        return {}
+    return {alert.id: alert for alert in before.alerts}
+
+
+def _apply_rules_to_alerts(
+    draft: Draft, before: Alarm | None, rules: TimingRules, *, judged: Mapping[str, Alert]
+) -> None:
     """Give each alert its own window and delay. The alarm is held back only while all its alerts are."""
     alarm = structs.asdict(draft.current())
     earlier_ids = set() if before is None else {alert.id for alert in firing_alerts(before)}
     alerts = []
     for alert in firing_alerts(draft.current()):
         pending = alert.pending_until
+        is_running = alert.maintenance is None or draft.now < (alert.maintenance.until or inf)
+        if pending is None and is_running and judged.get(alert.id) is alert:
+            alerts.append(alert)
+            continue
         if alert.id not in earlier_ids and rules.delays.rules:
             delays = (delays_of(rules.delays, subject, draft.now) for _, subject in subjects_by_team(alarm, alert))
             if seconds := min((delay.problem for delay in delays if delay.problem is not None), default=0.0):
