@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Any
 
 import msgspec
@@ -19,9 +20,6 @@ SUBJECT_FIELDS = frozenset(
     | {"connector", "connector_name", "maintenance", "pending_until"}
 )
 """The fields of a stored alarm that ``subjects_of`` needs, besides those that the patterns name."""
-
-OWN_FIELDS = frozenset({"tags", "team", "connector", "connector_name"})
-"""The searchable fields in which an alert can differ from its alarm."""
 
 MAX_ALARM_TAGS = 4 * MAX_TAGS
 MAX_ALERT_TEAMS = 200
@@ -44,7 +42,7 @@ def worst(alerts: Sequence[Alert]) -> Alert | None:
 
 
 def combined_tags(alerts: Iterable[Alert]) -> list[str]:
-    return list(dict.fromkeys(tag for alert in alerts for tag in alert.tags))[:MAX_ALARM_TAGS]
+    return list(dict.fromkeys(chain.from_iterable([alert.tags for alert in alerts])))[:MAX_ALARM_TAGS]
 
 
 def combined_teams(alerts: Sequence[Alert], previous: list[str] | None) -> list[str] | None:
@@ -171,9 +169,9 @@ def subjects_of_alert(alarm: Mapping[str, Any], alert: Alert) -> list[dict[str, 
 def is_repeat_of(old: Alert, new: Alert) -> bool:
     if old is new:
         return True
-    # Annotations often quote the current value, which differs each time.
+    # Annotations often quote the current value, which differs each time. Each replica sends a link to itself.
     renewed = structs.replace(
-        old, ends=new.ends, last_seen=new.last_seen, reporters=new.reporters, annotations=new.annotations
+        old, ends=new.ends, last_seen=new.last_seen, reporters=new.reporters, annotations=new.annotations, url=new.url
     )
     return renewed == new
 

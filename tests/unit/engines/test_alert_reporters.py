@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.core.alarms import alert_overflow
+from canopsis.engines.alarm import engine
 from canopsis.sources.webhook import WebhookRequest, sources
 from tests.unit.engines.engines_fakes import NOW
 from tests.unit.engines.memory_chain import MemoryChain
@@ -82,6 +83,17 @@ def site():
 
 
 class TestReplicas:
+    def test_the_repeats_of_replicas_with_their_own_links_extend_the_alert_and_publish_nothing(self, site, monkeypatch):
+        first, second = alert(0, link="http://prom-a:9090/graph"), alert(7, link="http://prom-b:9090/graph")
+        site.at(10).direct(first, second)
+        with monkeypatch.context() as patch:
+            patch.setattr(engine, "_publish_alert", lambda *_change: pytest.fail("a repeat was published"))
+            site.at(70).direct(first).at(80).direct(second)
+        site.chain.restart()
+        [stored] = site.alarm["alerts"]
+        assert [reporter["ends"] - NOW for reporter in stored["reporters"]] == [70 + LIFETIME, 80 + LIFETIME]
+        assert [site.at(moment).state for moment in (79 + LIFETIME, 81 + LIFETIME)] == [2, 0]
+
     @pytest.mark.parametrize(("ended", "firing"), ["ab", "ba"])
     def test_an_alert_fires_until_its_last_replica_recovers(self, site, ended, firing):
         site.at(10).webhook(alert(0, replica="a"), alert(0, replica="b"))
