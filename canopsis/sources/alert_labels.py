@@ -28,6 +28,8 @@ _NON_IDENTIFYING = frozenset(
 _POD_LABELS = {"container", "namespace", "pod"}
 """Labels that describe the exporter's own pod when the container equals the job, as with a node exporter."""
 
+_RENAMED_LABELS = {f"exported_{name}": name for name in (*_POD_LABELS, "node", "instance", "job", "service")}
+
 MAX_RESOURCE_BYTES = 128
 """Maximum bytes of a resource name. Changing it would rename existing entities."""
 
@@ -99,8 +101,8 @@ def _without_exporter(labels: Labels) -> Labels:
             left_out |= {"namespace", "service"}
     kept = {name: value for name, value in labels.items() if name not in left_out}
     # Prometheus renames a metric's own label if the exporter has one of the same name.
-    for name in (*_POD_LABELS, "node", "instance", "job", "service"):
-        if exported := kept.pop(f"exported_{name}", ""):
+    for renamed, name in _RENAMED_LABELS.items():
+        if exported := kept.pop(renamed, ""):
             kept[name] = exported
     return kept
 
@@ -111,11 +113,14 @@ def _join_parts(*parts: str) -> str:
 
 def _host_of(value: str) -> str:
     """Remove the port from ``host:port``. Other values, such as URLs, are returned unchanged."""
-    match = _PORT.fullmatch(value)
+    match = _PORT.fullmatch(value) if ":" in value else None
     return value if match is None else match[1] or match[2]
 
 
 def _is_address(host: str) -> bool:
+    # Most hosts are names, and ``ip_address`` is slow to reject one.
+    if ":" not in host and not host[-1:].isdigit():
+        return False
     try:
         ip_address(host)
     except ValueError:

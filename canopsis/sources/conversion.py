@@ -1,7 +1,6 @@
 """Converts the payload of a webhook to events, with the options of its URL."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import Annotated, Any
 
 import msgspec
@@ -52,7 +51,9 @@ def convert_payload(
         if isinstance(item.found, InvalidEvent):
             yield item
         else:
-            yield replace(item, found=defaults | with_valid_names(item.found, name) | connector_fields)
+            yield RuleOutput(
+                item.rule, defaults | with_valid_names(item.found, name) | connector_fields, item.unique_key
+            )
 
 
 def _split_names(given: str | None) -> tuple[str, ...]:

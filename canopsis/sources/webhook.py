@@ -8,7 +8,7 @@ from typing import Any
 from canopsis.base import extensions
 from canopsis.core.events.json_body import loads
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
-from canopsis.core.text import name_of, replace_controls, shorten_name
+from canopsis.core.text import is_name, name_of, replace_controls, shorten_name
 from canopsis.errors import InputError, InvalidEvent
 
 GROUP = "canopsis.sources"
@@ -94,7 +94,7 @@ def with_valid_names(event: Raw, source_name: str) -> Raw:
     repaired = dict(event)
     for field_name, default in (("component", source_name), ("resource", None)):
         name = event.get(field_name)
-        if isinstance(name, str) and not name_of(name):
+        if isinstance(name, str) and not is_name(name) and not name_of(name):
             name = name_of(shorten_name(replace_controls(name))) or None
         repaired[field_name] = default if name is None else name
     if repaired["resource"] is None:

@@ -15,6 +15,8 @@ MAX_FLOAT = 1.7976931348623157e308
 _DEEP = f"values nested at most {MAX_DEPTH} deep"
 _KEYS = "keys that are texts without control characters"
 _DROPPED: Any = object()
+_MAX_OVERHEAD = 12
+"""The most bytes that ``_sizes`` counts for a field, besides the characters of its key and its text."""
 
 
 def make_storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
@@ -23,12 +25,31 @@ def make_storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     The limits are 20 levels of nesting, no control characters in keys, 64-bit integers, finite floats and 1 MiB in
     total. Valid input is returned without a copy.
     """
+    if _is_plain(value):
+        return value
     try:
         sizes = _sizes(value)
     except InvalidEvent:
         value = {key: item for key, item in _sanitise_items(value, "", 0, warnings) if item is not _DROPPED}
         sizes = _sizes(value)
     return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, warnings)
+
+
+def _is_plain(value: dict[str, Any]) -> bool:
+    """Return True for the usual extra fields of an alert, if they are valid: texts, floats and objects of texts."""
+    keys, texts = list(value), list[Any]()
+    for item in value.values():
+        if type(item) is dict:
+            keys += item
+            texts += item.values()
+        elif type(item) is not float or not -MAX_FLOAT <= item <= MAX_FLOAT:
+            texts.append(item)
+    try:
+        all_keys, all_texts = "".join(keys), "".join(texts)
+    except TypeError:
+        return False
+    is_small = len(all_keys) + len(all_texts) + _MAX_OVERHEAD * len(keys) <= MAX_EXTRA
+    return is_small and all_keys.isprintable() and all_texts == replace_surrogates(all_texts)
 
 
 def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], warnings: Warnings) -> dict[str, Any]:

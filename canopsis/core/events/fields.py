@@ -321,9 +321,7 @@ def tags(value: object, warnings: Warnings) -> list[str]:
         return []
     if len(given) > MAX_TAGS:
         warnings.add("tags", f"{len(given)} tags", f"are too many: the first {MAX_TAGS} are kept")
-    kept = [_tag(tag, index, warnings) for index, tag in enumerate(given[:MAX_TAGS])]
+    kept = [
+        tag if is_name(tag) else _label(f"tags[{index}]", tag, warnings) for index, tag in enumerate(given[:MAX_TAGS])
+    ]
     return [tag for tag in dict.fromkeys(kept) if tag]
-
-
-def _tag(value: object, index: int, warnings: Warnings) -> str:
-    return value if is_name(value) else _label(f"tags[{index}]", value, warnings)
