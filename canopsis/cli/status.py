@@ -13,7 +13,7 @@ from canopsis.cli.common import command, own_prefix, parser, print_line, show_js
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import Problem
 from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
-from canopsis.ops import free_disk, health
+from canopsis.ops import broker_metrics, free_disk, health
 from canopsis.ops.backup import record
 from canopsis.ops.config_files.files import client
 from canopsis.ops.forecasts import watch
@@ -61,7 +61,7 @@ def collect_report(prefix: Prefix) -> HealthReport:
     if status is not None:
         problems += health.site_problems(status)
     if any(program_status.program == "rabbitmq-server" and program_status.ok for program_status in statuses):
-        problems += [*_stuck_queues(prefix), *broker_cluster.problems(prefix, statuses)]
+        problems += [*_stuck_queues(prefix, statuses), *broker_cluster.problems(prefix, statuses)]
     if any(problem.is_fault for problem in problems):
         problems += _log_problems(prefix, statuses, status)
     last = record.read(prefix)
@@ -121,7 +121,10 @@ def _keeper_problems(prefix: Prefix) -> Iterator[Problem]:
         yield Problem("warning", "the watchdog", what, "after the work; do: canopsis watchdog resume")
 
 
-def _stuck_queues(prefix: Prefix) -> list[Problem]:
+def _stuck_queues(prefix: Prefix, statuses: Sequence[services.ProgramState]) -> list[Problem]:
+    # The metrics of a cluster member lack the queues that other members lead.
+    if not broker_cluster.runs_cluster_member(prefix, statuses) and not broker_metrics.may_have_stuck_messages(prefix):
+        return []
     try:
         return list(health.stuck_queue_problems(list_queues(prefix)))
     except SiteError as error:

@@ -18,7 +18,7 @@ _SERVICE = "rabbitmq-server"
 
 def problems(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
     """Return a problem if this host's broker reports a split cluster, or a warning if it cannot be asked."""
-    if not _runs_cluster_member(prefix, programs):
+    if not runs_cluster_member(prefix, programs):
         return []
     try:
         cluster = rabbitmqctl.cluster_status(prefix, long_timeout=False)
@@ -40,7 +40,7 @@ def problems(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
 
 def check_replicas(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Problem]:
     """Return a warning if this host's broker is behind the others, so that the loss of another would stall a queue."""
-    if not _runs_cluster_member(prefix, programs):
+    if not runs_cluster_member(prefix, programs):
         return []
     try:
         count = rabbitmqctl.count_lagging_replicas(prefix)
@@ -53,7 +53,7 @@ def check_replicas(prefix: Prefix, programs: Sequence[ProgramState]) -> list[Pro
     return [Problem("warning", _SERVICE, what, remedy)]
 
 
-def _runs_cluster_member(prefix: Prefix, programs: Sequence[ProgramState]) -> bool:
+def runs_cluster_member(prefix: Prefix, programs: Sequence[ProgramState]) -> bool:
     broker_runs_here = any(state.program == _SERVICE and state.ok for state in programs)
     try:
         return broker_runs_here and len(files.amqp_hosts(prefix)) > 1

@@ -254,6 +254,14 @@ class TestStatus:
             "rabbitmq-server: rabbitmqctl does not answer"
         ]
 
+    def test_status_does_not_start_rabbitmqctl_if_the_metrics_show_no_fault(self, api, prefix, programs, monkeypatch):
+        assert programs == PROGRAMS
+        api.answer([SITE])
+        monkeypatch.setattr(status.broker_cluster.files, "amqp_hosts", lambda _prefix: [("127.0.0.1", 5672)])
+        monkeypatch.setattr(status.broker_metrics, "may_have_stuck_messages", lambda _prefix: False)
+        monkeypatch.setattr(status, "list_queues", lambda _prefix: pytest.fail("rabbitmqctl was started"))
+        assert status.collect_report(prefix).problems == []
+
     def test_status_exits_with_3_when_the_api_is_unavailable(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.refuse(503, "the database does not answer now")
