@@ -1,6 +1,7 @@
 """CPU time of processes, and tables."""
 
 import os
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -18,6 +19,12 @@ def cpu_seconds(pids: Iterable[int]) -> float:
             continue
         total += int(fields[11]) + int(fields[12])
     return total / _TICK
+
+
+def exact_cpu_seconds(pids: Iterable[int]) -> float:
+    """Return the same as ``cpu_seconds``, but not rounded to clock ticks. Raises OSError if a process has exited."""
+    # Linux derives the id of a process's CPU clock from its pid. Python does not wrap clock_getcpuclockid.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
 def listeners(port: int) -> list[int]:
