@@ -2,28 +2,40 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from itertools import chain
+from typing import NamedTuple
 
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import preconditions
 from canopsis.core.matching.pattern import Matcher, Reader
-from canopsis.core.matching.preconditions import Clause, Pattern, RegexKey, ValueKey
+from canopsis.core.matching.preconditions import Clause, Key, Pattern, RegexKey, ValueKey
 from canopsis.core.matching.regex import RegexSet
 
 Positions = tuple[int, ...]
 Values = dict[tuple[bool, object], Positions]
 
 
-class Index:
-    """Narrows many patterns down to the candidates that may match an event. It never omits a pattern that matches."""
+class _IndexedPattern(NamedTuple):
+    """A pattern with the keys that it could be indexed under, and with those that were chosen."""
 
-    def __init__(self, given: Sequence[Pattern]) -> None:
+    pattern: Pattern
+    possible_keys: frozenset[Key]
+    keys: frozenset[Key] | None
+
+
+class Index:
+    """Narrows many patterns down to the candidates that may match an event. It never omits a pattern that matches.
+
+    A pattern that is the very same object in the index ``before`` keeps its keys, which makes a small edit cheap.
+    """
+
+    def __init__(self, given: Sequence[Pattern], before: Index | None = None) -> None:
         known = list(given)
-        key_counts = preconditions.count_keys(known)
+        self._patterns: list[_IndexedPattern] = _choose_keys(known, before._patterns if before else ())
         by_value: dict[ValueKey, list[int]] = defaultdict(list)
         by_regex: dict[str, dict[str, list[int]]] = defaultdict(dict)
         unindexed: list[int] = []
-        for position, pattern in enumerate(known):
-            keys = preconditions.keys_of(pattern, key_counts)
+        for position, (_, _, keys) in enumerate(self._patterns):
             if keys is None:
                 unindexed.append(position)
             for key in keys or ():
@@ -56,6 +68,20 @@ class Index:
             if matches(subject):
                 matched.update(places)
         return sorted(matched) if matched else []
+
+
+def _choose_keys(known: Sequence[Pattern], earlier: Sequence[_IndexedPattern]) -> list[_IndexedPattern]:
+    by_identity = {id(indexed.pattern): indexed for indexed in earlier}
+    reused = [by_identity.get(id(pattern)) for pattern in known]
+    possible = [
+        old.possible_keys if old else preconditions.possible_keys(pattern)
+        for pattern, old in zip(known, reused, strict=True)
+    ]
+    key_counts = Counter(chain.from_iterable(possible))
+    return [
+        old or _IndexedPattern(pattern, keys, preconditions.keys_of(pattern, key_counts))
+        for pattern, old, keys in zip(known, reused, possible, strict=True)
+    ]
 
 
 def _field_tables(keyed: dict[ValueKey, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:

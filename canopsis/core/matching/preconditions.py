@@ -39,7 +39,12 @@ class Clause:
 
 def count_keys(patterns: list[Pattern]) -> Counter[Key]:
     """Count, for each index key, how many of the patterns use it."""
-    return Counter(key for pattern in patterns for key in {key for keys in _key_sets(pattern) for key in keys})
+    return Counter(key for pattern in patterns for key in possible_keys(pattern))
+
+
+def possible_keys(pattern: Pattern) -> frozenset[Key]:
+    """Return every key that a pattern could be indexed under."""
+    return frozenset().union(*_key_sets(pattern))
 
 
 def keys_of(pattern: Pattern, key_counts: Counter[Key]) -> frozenset[Key] | None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.index import Index
 from canopsis.core.matching.pattern import Matcher
+from canopsis.core.matching.preconditions import Pattern
 from canopsis.core.rules.rule import ConfigKind, Rule, parse
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.schedule import Schedule
@@ -41,7 +42,10 @@ class RuleKind[R: Rule, A](ConfigKind[R]):
 
 @dataclass(frozen=True, slots=True)
 class LoadedRule[R: Rule, A]:
-    """A rule with its compiled action (``act``), pattern and schedule, and its index in the rule set (``place``)."""
+    """A rule with its compiled action (``act``), pattern and schedule, and its index in the rule set (``place``).
+
+    ``selector`` is the pattern before it was compiled, and ``fields`` are the top-level fields that it refers to.
+    """
 
     rule: R
     act: A
@@ -49,6 +53,8 @@ class LoadedRule[R: Rule, A]:
     place: int
     schedule: Schedule
     document: object
+    selector: Pattern = field(default_factory=dict)
+    fields: frozenset[str] = frozenset()
     id: str = field(init=False)
 
     def __post_init__(self) -> None:
@@ -111,8 +117,8 @@ def build_rule_set[R: Rule, A](
     rules = tuple(
         loaded if loaded.place == place else replace(loaded, place=place) for place, loaded in enumerate(compiled)
     )
-    selectors = [rule.rule.selector() for rule in rules]
-    return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
+    index = Index([rule.selector for rule in rules], None if before is None else before._index)
+    return RuleSet(rules, tuple(refused), index, frozenset().union(*(rule.fields for rule in rules)))
 
 
 def _compile_if_enabled[R: Rule, A](
@@ -121,16 +127,18 @@ def _compile_if_enabled[R: Rule, A](
     rule = parse(kind.struct, document, f"[{place}]")
     if not rule.enabled:
         return []
-    return [
-        LoadedRule(
-            rule,
-            compile_action(kind, rule, tables),
-            patterns.compile(rule.selector()),
-            place,
-            rule.schedule(),
-            document,
-        )
-    ]
+    selector = rule.selector()
+    loaded = LoadedRule(
+        rule=rule,
+        act=compile_action(kind, rule, tables),
+        matches=patterns.compile(selector),
+        place=place,
+        schedule=rule.schedule(),
+        document=document,
+        selector=selector,
+        fields=frozenset(patterns.fields_in(selector)),
+    )
+    return [loaded]
 
 
 def compile_action[R: Rule, A](kind: RuleKind[R, A], rule: R, tables: Tables) -> A:

@@ -23,6 +23,7 @@ _FIELDS_OF_ALERTS = ("state", "tags", "team", "connector", "connector_name")
 """The fields in which an alert can differ from its alarm."""
 
 _INDEXED_FIELDS = ("entity_id", "component", "owner", "parents", SENT_LABELS)
+_MAX_SCANNED_PATTERNS = 5
 _LITERAL_START = re.compile(r"\^[^(]")
 _LABEL_NAME = re.compile(r"\^(\w+)=")
 
@@ -40,7 +41,9 @@ def find_for_windows(db: Store, patterns: Sequence[Mapping[str, Any]], windows: 
 
     An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any).
     """
-    alarm_ids = find_candidates(db, {"$or": list(patterns)}) if patterns else []
+    # Many conditions would make a scan of the open alarms slow. The caller can check them in short steps instead.
+    is_slow_scan = len(patterns) > _MAX_SCANNED_PATTERNS and not all(map(_filter_by_index, patterns))
+    alarm_ids = find_candidates(db, {} if is_slow_scan else {"$or": list(patterns)}) if patterns else []
     if windows is None or windows:
         window = {"$gt": ""} if windows is None else {"$in": list(windows)}
         under_window = {"$or": [{"maintenance.window": window}, {"alerts.maintenance.window": window}]}
@@ -62,9 +65,13 @@ def _find_ids(db: Store, condition: Condition, within: Scope | None = None) -> l
 def build_alarm_prefilter(pattern: Mapping[str, Any]) -> Condition:
     """Return a MongoDB filter for the open alarms that may match a pattern."""
     # MongoDB uses partial indexes for an ``$or`` only if it is the entire filter, and each branch has ``open``.
-    if by_index := build_prefilter(pattern, _indexed_field, _build_indexed_filter):
+    if by_index := _filter_by_index(pattern):
         return {"$or": [{"open": True} | branch for branch in _list_branches(by_index)]}
     return {"open": True} | build_prefilter(pattern, _alert_field, _build_alert_filter)
+
+
+def _filter_by_index(pattern: Mapping[str, Any]) -> Condition:
+    return build_prefilter(pattern, _indexed_field, _build_indexed_filter)
 
 
 def _list_branches(condition: Condition) -> Iterator[Condition]:

@@ -6,7 +6,9 @@ from canopsis.api.compatibility.label_matchers import pattern_of, read
 from canopsis.core.decoding.normalise import decode
 from canopsis.core.lifecycle import circumstances
 from canopsis.core.maintenance.maintenance_window import KIND
+from canopsis.core.matching import preconditions
 from canopsis.core.matching.index import Index
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.engines.alarm import window_sweep
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.store import alarms, rules
@@ -36,6 +38,18 @@ def test_an_alert_is_compared_only_with_the_silences_that_name_it(matchers):
     index = Index([pattern_of([read(text.format(host)) for text in matchers]) for host in range(100)])
     assert index.places(subject(7)) == [7]
     assert index.places(subject(1000)) == []
+
+
+def test_a_new_silence_does_not_index_the_others_again(monkeypatch):
+    windows = [
+        {"id": f"s{host:03}", "type": "pause", "pattern": pattern_of([read(f'instance=~"db{host}-.*"')])}
+        for host in range(100)
+    ]
+    before, indexed, keys_of = build_rule_set(KIND, windows[1:], {}), [], preconditions.keys_of
+    monkeypatch.setattr(preconditions, "keys_of", lambda *arguments: indexed.append(1) or keys_of(*arguments))
+    after = build_rule_set(KIND, windows, {}, before)
+    assert len(indexed) == 1
+    assert [[window.id for window in after.matching_ever(subject(host))] for host in (0, 7)] == [["s000"], ["s007"]]
 
 
 def add_silence(store, matcher: str):
