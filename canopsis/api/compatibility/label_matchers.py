@@ -23,9 +23,9 @@ Pattern = dict[str, Any]
 
 ALLOWED = 'name="text", name!="text", name=~"expression" or name!~"expression"'
 
-_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
+_NAME = r"[a-zA-Z_][a-zA-Z0-9_]*"
 _QUOTED = r'"((?:[^"\\]|\\.)*)"'
-_MATCHER = re.compile(rf"\s*(?:{_QUOTED}|({_NAME.pattern}))\s*(=~|!~|!=|=)\s*(?:{_QUOTED}|([^\"]*))\s*", re.DOTALL)
+_MATCHER = re.compile(rf"\s*(?:{_QUOTED}|({_NAME}))\s*(=~|!~|!=|=)\s*(?:{_QUOTED}|([^\"]*))\s*", re.DOTALL)
 _LITERAL = r"(?:[^\\.+*?()|\[\]{}^$]|\\[^A-Za-z0-9])+"
 _LITERALS = re.compile(rf"{_LITERAL}(?:\|{_LITERAL})*")
 _GROUPED = re.compile(r"\^?\((?:\?:)?(.*)\)\$?|\^(.*)\$")
@@ -34,7 +34,7 @@ _ANCHOR = re.compile(r"(^|(?<!\\)(?:\||\((?:\?[a-zA-Z]*[:)])?))\^")
 _BUILTINS = {"alertname": ("resource", "component"), "instance": ("component",)} | {
     name: (name,) for name in (*SOURCE_NAMES, "entity_id")
 }
-"""Maps each label that every alarm has to the alarm fields that supply it. The first non-empty field wins."""
+"""Maps each label that every alarm has to the one or two fields that supply it. The first non-empty one wins."""
 
 _OWNERSHIP_LABELS = ("team", "owner")
 _SEVERITY = "severity"
@@ -54,7 +54,7 @@ class Matcher(msgspec.Struct, frozen=True, rename="camel"):
     def text(self) -> str:
         """Format the matcher in Alertmanager syntax, such as ``name=~"value"``."""
         operator = ("=~" if self.is_equal else "!~") if self.is_regex else "=" if self.is_equal else "!="
-        return f"{self.name if _NAME.fullmatch(self.name) else _quote(self.name)}{operator}{_quote(self.value)}"
+        return f"{self.name if _is_label_name(self.name) else _quote(self.name)}{operator}{_quote(self.value)}"
 
     def test(self) -> Callable[[str], bool]:
         """Return a predicate that tests a label value against this matcher. Raises InputError for an invalid regex."""
@@ -94,6 +94,10 @@ def read(given: str) -> Matcher:
     return Matcher(label, bare if quoted is None else _unescape(quoted), "~" in operator, operator[0] == "=")
 
 
+def _is_label_name(name: str) -> bool:
+    return name.isidentifier() and name.isascii()
+
+
 def _quote(text: str) -> str:
     return '"' + re.sub(r'["\\]', r"\\\g<0>", text) + '"'
 
@@ -108,23 +112,20 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
     sent = labels_by_name(alert.labels if alert else ())
     ever_sent = labels_by_name(alarm.alert_labels or ()).keys() - set(_ENTITY_LABELS)
     derived = {name: value for name, value in _derived_labels(alarm).items() if name not in ever_sent}
-    return derived | {name: value for name, value in sent.items() if value and _NAME.fullmatch(name)}
+    return derived | {name: value for name, value in sent.items() if value and _is_label_name(name)}
 
 
 def _derived_labels(alarm: Alarm) -> dict[str, str]:
     """Derive labels from an alarm's own fields, custom attributes (infos) and tags, in that order of precedence."""
-    labels = {
-        name: next(filter(None, (getattr(alarm, attribute) for attribute in own)), "")
-        for name, own in _BUILTINS.items()
-    }
+    labels = {name: getattr(alarm, own[0]) or getattr(alarm, own[-1]) or "" for name, own in _BUILTINS.items()}
     labels[_SEVERITY] = STATES[alarm.state]
     more = [
-        *((name, getattr(alarm, name)) for name in _OWNERSHIP_LABELS if getattr(alarm, name)),
-        *((name, _label_of(value)) for name, value in alarm.infos.items()),
-        *(tag.split(":", 1) for tag in alarm.tags if ":" in tag),
+        *[(name, getattr(alarm, name)) for name in _OWNERSHIP_LABELS if getattr(alarm, name)],
+        *[(name, _label_of(value)) for name, value in alarm.infos.items()],
+        *[tag.split(":", 1) for tag in alarm.tags if ":" in tag],
     ]
     for name, value in more:
-        if _NAME.fullmatch(name):
+        if _is_label_name(name):
             labels.setdefault(name, value)
     return labels
 
@@ -215,4 +216,4 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
 
 def time_text(seconds: float) -> str:
     """Format a Unix timestamp as Alertmanager does: RFC 3339 in UTC, with milliseconds."""
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
+    return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds").removesuffix("+00:00") + "Z"

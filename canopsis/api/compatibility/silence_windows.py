@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Annotated, Literal
 
 import msgspec
@@ -109,13 +110,20 @@ def matchers_of(window: Document) -> list[Matcher]:
     """
     covers = {name: window[name] for name in _COVERAGE_FIELDS if window.get(name)}
     with suppress(InputError):
-        sent = [read(matcher) for matcher in window.get("matchers", ())]
-        if covers in (_coverage(sent), _earlier_coverage(sent)):
-            return sent
+        sent, coverage = _read_matchers(tuple(window.get("matchers", ())))
+        if covers == coverage or covers == _earlier_coverage(sent):
+            return list(sent)
     for name, label in _LIST_LABELS.items():
         if covers.keys() == {name} and len(covers[name]) <= _MAX_LISTED_VALUES:
             return [one_of(label, covers[name])]
     return [Matcher(PLACEHOLDER_LABEL, window["id"])]
+
+
+@lru_cache(maxsize=2000)
+def _read_matchers(texts: tuple[str, ...]) -> tuple[Sequence[Matcher], Document]:
+    """Return stored matchers and what they cover. It is cached, because dashboards poll the list of silences."""
+    matchers = [read(text) for text in texts]
+    return matchers, _coverage(matchers)
 
 
 def silence_of(window: Document, now: float) -> AlertmanagerSilence:
