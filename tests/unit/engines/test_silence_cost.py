@@ -8,6 +8,7 @@ from canopsis.core.lifecycle import circumstances
 from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.core.matching import preconditions
 from canopsis.core.matching.index import Index
+from canopsis.core.matching.regex import Regex
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.engines.alarm import window_sweep
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
@@ -34,8 +35,10 @@ def subject(host: int) -> dict[str, object]:
 
 
 @pytest.mark.parametrize("matchers", SILENCES.values(), ids=SILENCES)
-def test_an_alert_is_compared_only_with_the_silences_that_name_it(matchers):
-    index = Index([pattern_of([read(text.format(host)) for text in matchers]) for host in range(100)])
+def test_an_alert_is_compared_only_with_the_silences_that_name_it(matchers, monkeypatch):
+    patterns = [pattern_of([read(text.format(host)) for text in matchers]) for host in range(100)]
+    monkeypatch.setattr(Regex, "found_in", lambda *_search: pytest.fail("an expression was tried on its own"))
+    index = Index(patterns)
     assert index.places(subject(7)) == [7]
     assert index.places(subject(1000)) == []
 
