@@ -9,6 +9,8 @@ import pytest
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.facts import KnownEntity
+from canopsis.core.notifications.paging import routing
+from canopsis.core.notifications.rule_matching import match_alert
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch
@@ -182,3 +184,14 @@ def test_an_alarm_that_outlives_its_messages_is_resolved_by_the_rules_that_it_ma
     alarm = msgspec.convert(stored.document, Alarm)
     chain.ctx.alarms[alarm.entity_id] = alarm
     assert chain.told(check(0, "e2"), resolve()) == expected
+
+
+def test_a_new_alert_is_matched_without_the_other_alerts_of_its_alarm(monkeypatch):
+    chain = Chain({"id": "page", "pattern": {"component": "web"}, "to": ["ann@example.org"]})
+    matched = []
+    monkeypatch.setattr(routing, "match_alert", lambda *given: matched.append(given) or match_alert(*given))
+
+    chain.told(*(event(state=2, alert_fingerprint=f"pod{number}") for number in range(50)))
+
+    assert len(matched) == 50
+    assert chain.rules["page"] >= 1

@@ -17,7 +17,13 @@ from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happ
 from canopsis.core.notifications.paging.holds import Alert, explain_silence, is_muted
 from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Claim, LogEntry, Mention
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
-from canopsis.core.notifications.rule_matching import match_alarm, match_alert, match_alerts, split_alerts
+from canopsis.core.notifications.rule_matching import (
+    AlertSubjects,
+    match_alarm,
+    match_alert,
+    match_alerts,
+    split_alerts,
+)
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.write_back import needs_write_back
 
@@ -127,11 +133,19 @@ def build_log_entry(rule: ActiveRule, alert: Alert, now: float) -> LogEntry:
 
 def _match_any_alert(alert: Alert, rules: Rules) -> list[ActiveRule]:
     places = set()
-    for match in (match for subjects in split_alerts(alert) for match in match_alert(rules, subjects)):
+    for match in (match for subjects in _list_subjects(alert, rules) for match in match_alert(rules, subjects)):
         # Rules with a notifier know only the window of the whole alarm.
         is_silenced_alone = match.subject.get("maintenance") is not None and alert["maintenance"] is None
         places |= {rule.place for rule in match.rules if rule.rule.to or not is_silenced_alone}
     return [rules.rules[place] for place in sorted(places)]
+
+
+def _list_subjects(alert: Alert, rules: Rules) -> list[AlertSubjects]:
+    """Return the subjects of the alerts to match. Only a rule with a notifier needs those that have not changed."""
+    changed = [changed for changed in read_alerts({"alerts": alert.get("changed_alerts")}) if changed.state]
+    if changed and not any(rule.rule.notifier for rule in rules.rules):
+        return [subjects_by_team(alert, changed_alert) for changed_alert in changed]
+    return split_alerts(alert)
 
 
 def _find_newly_matching(alert: Alert, rules: Rules) -> list[ActiveRule]:
