@@ -85,24 +85,28 @@ class ReadinessCheck:
 
     def check_rule(self, rule: ActiveRule, now: float) -> Iterator[ReadinessFinding]:
         """Yield the first time within its hours at which a rule pages nobody. With ``alarm:team``, do so by team."""
-        if rule.act.mode is not Mode.PAGING:
-            return
-        # An empty step passes the page to the next one at once, so the steps count together.
-        addresses = [address for step in rule.act.steps for address in step.to]
-        for team_name, owners in self._list_teams(rule):
-            gaps: list[ReadinessFinding] = []
-            for period, audience in self._list_audiences(rule, addresses, owners=owners, now=now):
-                if not self._reaches_nobody(audience, period.start, is_team_known=bool(owners)):
-                    continue
-                if gaps and gaps[-1].stop >= period.start:
-                    gaps[-1] = msgspec.structs.replace(gaps[-1], stop=period.stop)
-                else:
-                    rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
-                    gaps.append(ReadinessFinding(next(rotas, ""), "gap", start=period.start, stop=period.stop))
-            if gaps:
+        for team_name, owners in self.list_teams(rule):
+            if gaps := self.list_gaps(rule, owners, now):
                 yield msgspec.structs.replace(gaps[0], rule=rule.id, team=team_name, later_gaps=len(gaps) - 1)
 
-    def _list_teams(self, rule: ActiveRule) -> list[tuple[str, list[str]]]:
+    def list_gaps(self, rule: ActiveRule, owners: Sequence[str], now: float) -> list[ReadinessFinding]:
+        """Return every time within its hours at which a rule pages nobody for an alarm with these owners."""
+        if rule.act.mode is not Mode.PAGING:
+            return []
+        # An empty step passes the page to the next one at once, so the steps count together.
+        addresses = [address for step in rule.act.steps for address in step.to]
+        gaps: list[ReadinessFinding] = []
+        for period, audience in self._list_audiences(rule, addresses, owners=owners, now=now):
+            if not self._reaches_nobody(audience, period.start, is_team_known=bool(owners)):
+                continue
+            if gaps and gaps[-1].stop >= period.start:
+                gaps[-1] = msgspec.structs.replace(gaps[-1], stop=period.stop)
+            else:
+                rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
+                gaps.append(ReadinessFinding(next(rotas, ""), "gap", start=period.start, stop=period.stop))
+        return gaps
+
+    def list_teams(self, rule: ActiveRule) -> list[tuple[str, list[str]]]:
         """Return the name and the alarm owners of each team that a rule pages, or one entry if teams do not matter."""
         if "team" not in rule.act.alarm_roles:
             return [("", [])]
