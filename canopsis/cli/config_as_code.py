@@ -27,6 +27,7 @@ from canopsis.formats.config_as_code import SUFFIXES, items_in, with_secrets
 from canopsis.ops.prefix import Prefix
 lazy from canopsis.cli import replay
 lazy from canopsis.cli.config_tests import command as config_tests
+lazy from canopsis.core.paging_effect.text import describe_effect
 
 DRIFT = 3
 """The exit code of ``plan --exit-code`` when the live configuration differs from the files."""
@@ -171,7 +172,8 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
         show_json(msgspec.to_builtins(plan))
     elif plan.fingerprint:
         footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
-        print_line("\n".join([*plan.lines(), plan.summary(), *footer]))
+        effect = list(describe_effect(plan.effect)) if plan.effect else []
+        print_line("\n".join([*plan.lines(), *(["", *effect, ""] if effect else []), plan.summary(), *footer]))
     for line in config_client.refusals(plan, items):
         print_error(line)
     if plan.refused:

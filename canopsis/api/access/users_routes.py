@@ -16,6 +16,7 @@ from canopsis.api.http.body import read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.fields import RoleId
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
@@ -125,6 +126,12 @@ def _add_warnings(call: Call, account: Document) -> Document:
     return account | {"warnings": [] if account["enabled"] else _describe_loss(call, account)}
 
 
+def _build_draft(call: Call, login: str, account: UserAccount | None) -> ConfigDraft:
+    stored = call.ask(users.get, login)
+    was_enabled, is_enabled = stored is not None and stored.enabled, account is not None and account.enabled
+    return ConfigDraft(logins={} if was_enabled == is_enabled else {login: is_enabled})
+
+
 USERS = Crud(
     "/users",
     ItemLookup("user", "user_id", accounts.get),
@@ -140,6 +147,7 @@ USERS = Crud(
     allow=_allow,
     shown=_add_warnings,
     removal_warnings=_describe_loss,
+    draft=_build_draft,
 )
 USERS.declare(resource)
 api_keys.declare(resource)

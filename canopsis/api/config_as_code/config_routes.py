@@ -12,6 +12,7 @@ from canopsis.api.http.body import MAX_BODY, body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
+from canopsis.api.paging_effect.effect import find_effect
 from canopsis.core.config_as_code.plan import ConfigPlan
 from canopsis.errors import InputError, RequestError
 
@@ -73,7 +74,7 @@ def export_secrets(call: Call) -> Response:
 
 @resource.post(
     "/config/plan",
-    "Show what applying a configuration would change; nothing is written.",
+    "Show what applying a configuration would change, also in paging; nothing is written.",
     verb="read",
     audited=False,
     bounded=True,
@@ -81,7 +82,8 @@ def export_secrets(call: Call) -> Response:
     answer=ConfigPlan,
 )
 def plan(call: Call) -> Response:
-    return one(Planner(call, call.body).plan())
+    planner = Planner(call, call.body)
+    return one(structs.replace(planner.plan(), effect=find_effect(call, planner.build_draft())))
 
 
 @resource.post(
@@ -89,6 +91,7 @@ def plan(call: Call) -> Response:
     "Apply a configuration. If an item is refused, nothing is written.",
     verb="update",
     own=True,
+    affects_paging=True,
     body=body_of(ApplyRequest, limit=MAX_BODY),
     answer=ConfigPlan,
     answers=_APPLY_RESPONSES,
@@ -106,6 +109,7 @@ def apply(call: Call) -> Response:
     if wanted.expect not in ("", plan.fingerprint):
         members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}
         raise RequestError(409, "the site or the items have changed since the plan: plan again", members)
+    call.stop_if_preview(planner.build_draft)
     write(call, planner.steps, claim=not wanted.partial)
     done = structs.replace(plan, applied=True)
     call.changes["after"] = done.summary()

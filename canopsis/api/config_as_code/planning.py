@@ -26,6 +26,7 @@ from canopsis.core.config_as_code.items import (
 )
 from canopsis.core.config_as_code.plan import ConfigPlan, ItemChange
 from canopsis.core.config_as_code.references import reject_references
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.rules.ambiguities import describe_ambiguity
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store.mongo.operations import Document
@@ -91,6 +92,13 @@ class Planner:
         changes_with_revisions = [(step.change, step.found and step.found["rev"]) for step in self.steps]
         fingerprint = sha256(encode(changes_with_revisions)).hexdigest()[:16]
         return ConfigPlan([step.change for step in self.steps], self._unchanged, self._spared, fingerprint)
+
+    def build_draft(self) -> ConfigDraft:
+        """Describe the changes that are not rejected."""
+        accepted = (step for step in self.steps if step.change.action != "refuse")
+        return ConfigDraft.combine(
+            ConfigDraft.of_item(step.change.kind, step.change.id, step.parsed) for step in accepted
+        )
 
     def _planned_items(self, kind: str, named: Sequence[str] = ()) -> dict[str, Document]:
         """Return the items of one kind as they would be stored after the steps planned so far."""

@@ -31,6 +31,7 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope
+from canopsis.core.paging_effect.draft import ConfigDraft, PreviewInterrupt
 from canopsis.core.parameters import Parameter
 from canopsis.core.references.check import ReferenceCheck
 from canopsis.core.references.documents import has_references
@@ -133,6 +134,13 @@ class Call:
     """Whether the client has declared that it sends the request again after a 503."""
     reserve: SizeCheck = allow_any_size
     """Reserves bytes of memory until the handler returns. ``weigh`` does that for documents that are yet to be read."""
+    is_preview: bool = False
+    """Whether the caller only wants to know what the request would do to paging."""
+
+    def stop_if_preview(self, build_draft: Callable[[], ConfigDraft]) -> None:
+        """End a previewed request. A handler that ``affects_paging`` calls this after its checks, before it writes."""
+        if self.is_preview:
+            raise PreviewInterrupt(build_draft())
 
     def ask[**P, T](self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as first argument, and return its result. Raises StoreError."""
@@ -248,6 +256,7 @@ class Endpoint:
         key_in_basic: Basic authentication with only a name or only a password holds the API key.
         source: The connector and the connector name of its events, as templates over its path and ``{user}``.
         has_short_timeout: Returns, from the path parameters, whether the client waits only one second.
+        affects_paging: It can change who is paged, and ``POST /paging-effect`` can preview it.
         paged: The handler returns a complete list, which is then cut to the page that ``limit`` and ``after`` select.
     """
 
@@ -281,6 +290,7 @@ class Endpoint:
     key_in_basic: bool = False
     bad_request: Mapping[str, Any] | None = None
     source: tuple[str, str] | None = None
+    affects_paging: bool = False
     paged: bool = False
     has_short_timeout: Callable[[Mapping[str, str]], bool] | None = None
 

@@ -15,6 +15,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, a
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import many, one, partial_success
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.documents import has_references
 from canopsis.core.role import BuiltInRole
 from canopsis.core.rules.rule import document_of
@@ -123,6 +124,8 @@ class Crud[S: msgspec.Struct, Q: Query]:
         depths: Returns, by id, how deeply items that contain each other are nested. They are planned in that order.
         warnings: Describes the likely mistakes in an item that do not keep it from being saved.
         removal_warnings: Describes what stops working when a stored item is deleted.
+        draft: For items that decide who is paged, describes a write without doing it. It takes the id, and the new
+            item or None to delete.
     """
 
     path: str
@@ -158,6 +161,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
     requires_id: bool = False
     warnings: Callable[[S], Sequence[str]] = lambda _sent: ()
     removal_warnings: Callable[[Call, Document], list[str]] = lambda _call, _stored: []
+    draft: Callable[[Call, str, S | None], ConfigDraft] | None = None
 
     def declare(self, resource: Resource) -> None:
         """Register the list, read, create, update and delete endpoints on ``resource``."""
@@ -169,7 +173,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
         new = body if self.fill is _as_sent or self.requires_id else full
         common: dict[str, Any] = {"answer": self.answer} | ({"bounded": True} if self.bounded else {})
         read: dict[str, Any] = common | {"role": self.reading}
-        write: dict[str, Any] = common | {"role": self.role}
+        write: dict[str, Any] = common | {"role": self.role, "affects_paging": self.draft is not None}
         on_one = write | {"segments": self.thing.segments}
         missing = {404: self.thing.none, 412: _CHANGED}
         resource.listing(
@@ -198,6 +202,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
         """Handle POST: create an item, or fail with 409 if its id exists."""
         sent = self.read(call, object_in(call.content), None)
         self.check(call, sent, None)
+        call.stop_if_preview(lambda: self.build_draft(call, [sent]))
         stored = call.ask(self.put, sent, call.user, 0)
         call.changes["after"] = stored
         if stored is None:
@@ -240,6 +245,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
             else:
                 good.append(parsed)
         refused = len(outcomes)
+        call.stop_if_preview(lambda: self.build_draft(call, good))
         pairs = call.ask(self.put_all, good, call.user) if self.put_all is not None else ()
         call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
         outcomes += [
@@ -262,6 +268,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
         check_preconditions(request, stored)
         self.check(call, None, stored)
         key = call.path[self.thing.segment]
+        call.stop_if_preview(lambda: self.build_draft(call, deleted=[key]))
         if not call.ask(self.delete, key, stored["rev"] if is_conditional(request) else None):
             raise precondition_failed(request, "If-Match", "it has changed since you read it")
         call.changes["before"] = stored
@@ -291,6 +298,13 @@ class Crud[S: msgspec.Struct, Q: Query]:
             call.references.check(self.kind, document_of(sent), stored, self.item_kind)
         self.check_links(call, sent, stored)
 
+    def build_draft(self, call: Call, saved: Sequence[S] = (), deleted: Sequence[str] = ()) -> ConfigDraft:
+        """Describe the saving of some items and the deletion of others, as far as it matters for paging."""
+        if self.draft is None:
+            return ConfigDraft()
+        writes = [*((getattr(item, KEY), item) for item in saved), *((key, None) for key in deleted)]
+        return ConfigDraft.combine(self.draft(call, key, item) for key, item in writes)
+
     def parse_fields(self, fields: Mapping[str, Any]) -> S:
         return self.parse(fields) if self.parse is not None else read_struct(fields, self.kind)
 
@@ -303,6 +317,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
     def store(self, call: Call, sent: S, rev: int | None, existing: Document | None) -> Document:
         """Check permission, then store a new or changed item. Raises RequestError (403, 409, 412), StoreError."""
         self.check(call, sent, existing)
+        call.stop_if_preview(lambda: self.build_draft(call, [sent]))
         stored = call.ask(self.put, sent, call.user, rev)
         if stored is not None:
             call.changes.update(before=existing, after=stored)

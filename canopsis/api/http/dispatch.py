@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
+from dataclasses import replace
 from typing import cast
 
 from flask import Response, request
@@ -21,6 +22,7 @@ from canopsis.api.http.call import Call, Endpoint, RejectedInput, Site, current_
 from canopsis.api.json_encoding import encode
 from canopsis.api.limits import Lease
 from canopsis.core.entities.scope import Scope
+from canopsis.core.paging_effect.draft import ConfigDraft, PreviewInterrupt
 from canopsis.core.references.names import Names
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
@@ -101,11 +103,31 @@ def call_operation(
 
     It uses the request slot and the memory budget of ``outer``. Raises InputError, RequestError, StoreError.
     """
+    endpoint = next(known for known in outer.site.endpoints if (known.method, known.path) == (method, route))
+    call = _build_inner_call(outer, endpoint, path=path, query=query, body=body, via=via)
+    response = _run_handler(call)
+    _trim_response(call, response)
+    return response
+
+
+def preview_operation(outer: Call, endpoint: Endpoint, *, path: Mapping[str, str], body: object) -> ConfigDraft:
+    """Run another operation up to its first write, and return what it would write. It raises the same errors."""
+    call = _build_inner_call(outer, endpoint, path=path, query={}, body=body, via="")
+    try:
+        replace(call, is_preview=True).handle()
+    except PreviewInterrupt as interrupt:
+        return interrupt.draft
+    # The handler found nothing to write.
+    return ConfigDraft()
+
+
+def _build_inner_call(
+    outer: Call, endpoint: Endpoint, *, path: Mapping[str, str], query: Mapping[str, object], body: object, via: str
+) -> Call:
     site = outer.site
-    endpoint = next(endpoint for endpoint in site.endpoints if (endpoint.method, endpoint.path) == (method, route))
     scope = scope_for(endpoint, site, cast(Identity, outer.identity))
     require_service(endpoint, site)
-    call = Call(
+    return Call(
         site=site,
         endpoint=endpoint,
         identity=outer.identity,
@@ -117,9 +139,6 @@ def call_operation(
         scope=scope,
         via=via,
     )
-    response = _run_handler(call)
-    _trim_response(call, response)
-    return response
 
 
 def _find_third_party_key(endpoint: Endpoint) -> None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from typing import Annotated, Literal
 
 import msgspec
@@ -31,6 +32,7 @@ from canopsis.core.on_call.absences import Absence, CoveredShift, RotaWithAbsenc
 from canopsis.core.on_call.covers import AbsenceCover, list_covers
 from canopsis.core.on_call.overrides import RETENTION, id_of
 from canopsis.core.on_call.rota import Override, Rota
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.fields import ContactId
 from canopsis.core.rules.rule import Time, document_of, parse
 from canopsis.core.schedules.schedule import Period
@@ -113,10 +115,12 @@ def add_absence(call: Call) -> Response:
     for cover in covers:
         cover.name = names.get(cover.contact, cover.contact)
     if not call.body.dry_run:
+        shifts = tuple(cover.as_shift(call.user) for cover in covers if cover.contact)
+        absence = structs.replace(new, shifts=shifts)
+        call.stop_if_preview(partial(ConfigDraft.of_item, ABSENCES.kind, absence.id, absence))
         if expired := [old.id for old in attendance.absences if old.stop.timestamp() < call.now - RETENTION]:
             call.ask(ABSENCES.delete_all, expired)
-        shifts = tuple(cover.as_shift(call.user) for cover in covers if cover.contact)
-        call.ask(ABSENCES.put, structs.replace(new, shifts=shifts), call.user, None)
+        call.ask(ABSENCES.put, absence, call.user, None)
         call.changes.update(before=None, after=document_of(new) | {"covers": msgspec.to_builtins(covers)})
     return many(covers)
 
@@ -258,6 +262,7 @@ def _update(call: Call, absence_id: str, change: Callable[[Absence], Absence]) -
         if before is None:
             return
         changed = change(parse(Absence, without_metadata(before)))
+        call.stop_if_preview(partial(ConfigDraft.of_item, ABSENCES.kind, absence_id, changed))
         if after := call.ask(ABSENCES.put, changed, call.user, before["rev"]):
             call.changes.update(before=before, after=after)
             return

@@ -79,6 +79,7 @@ def show_own_contact(call: Call) -> Response:
     own=True,
     role="operator",
     bounded=True,
+    affects_paging=True,
     body=PATCH_BODY,
     answer=OwnContact,
     answers=_NO_CONTACT,

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from msgspec import structs
@@ -172,6 +173,7 @@ def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]]
         changed = structs.replace(rota, overrides=prune_overrides(change(rota.overrides), call.now))
         if changed == rota:
             return
+        call.stop_if_preview(partial(ROTAS.build_draft, call, [changed]))
         if stored := call.ask(ROTAS.put, changed, call.user, existing["rev"]):
             call.changes.update(before=existing, after=stored)
             return

@@ -136,6 +136,7 @@ resource.post(
     "Store that somebody is away, so that rotas skip them.",
     role="operator",
     bounded=True,
+    affects_paging=True,
     body=body_of(absences.NewAbsence),
     answer=AbsenceCover,
     answers={200: "The shifts, and who takes each."},
@@ -240,6 +241,7 @@ def _check_earlier_place(call: Call, rota: Rota, new: Override) -> tuple[str, ..
     role="operator",
     segments={**ROTAS.thing.segments, "override_id": f"Id of the override; `{overrides.IMPORTED}` for all imported."},
     bounded=True,
+    affects_paging=True,
     answer=DeletedItem,
     answers={404: "There is no such rota or override."} | _CONFLICT,
 )
@@ -275,6 +277,7 @@ resource.post(
     role="operator",
     verb="update",
     bounded=True,
+    affects_paging=True,
     body=body_of(calendars.ShiftImport, limit=MAX_RULE_BYTES),
     answer=EventImportResult,
     answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."}

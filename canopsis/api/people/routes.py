@@ -108,6 +108,7 @@ def _keep_lacking_fields(change: PersonChange, known: PersonRecord) -> PersonCha
     _PATH,
     "Change a person, or give them a login.",
     role="admin",
+    affects_paging=True,
     body=body_of(PersonChange),
     answer=ShownPerson,
     **_ON_ONE,
@@ -135,6 +136,7 @@ def _keep_edits(sent: dict[str, Any], current: dict[str, Any]) -> dict[str, Any]
     "Let a person go: disable their login, and hand their places over. A person without a login is deleted.",
     role="admin",
     verb="update",
+    affects_paging=True,
     body=body_of(Departure, optional=True),
     answer=ShownPerson,
     **_ON_ONE,
@@ -142,6 +144,7 @@ def _keep_edits(sent: dict[str, Any], current: dict[str, Any]) -> dict[str, Any]
 def let_person_go(call: Call) -> Response:
     record = _find_in_path(call)
     before = call.changes["before"] = show_person(call, record)
+    call.stop_if_preview(lambda: writing.draft_departure(call, record, call.body.replacement))
     writing.disable_login(call, record)
     try:
         if replacement := call.body.replacement:
@@ -159,7 +162,9 @@ def let_person_go(call: Call) -> Response:
     return one(structs.replace(before, contact="", paged=False, duties=[], warnings=[]))
 
 
-@resource.delete(_PATH, "Delete a person with their login.", role="admin", answer=DeletedItem, **_ON_ONE)
+@resource.delete(
+    _PATH, "Delete a person with their login.", role="admin", affects_paging=True, answer=DeletedItem, **_ON_ONE
+)
 def delete_person(call: Call) -> Response:
     record = _find_in_path(call)
     call.changes["before"] = show_person(call, record)

@@ -11,9 +11,10 @@ from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.on_call.contacts_routes import CONTACTS, build_contact, link_contact
 from canopsis.api.people.bodies import LoginChange, PersonChange
-from canopsis.api.references.replacement import replace_everywhere
+from canopsis.api.references.replacement import draft_replacement, replace_everywhere
 from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.on_call.contact import Contact
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.people.names import make_id, may_be_same_name, split_name
 from canopsis.core.people.profile import Profile, has_mail, list_mails, move_mail
 from canopsis.core.references.fields import CONTACT
@@ -91,6 +92,7 @@ def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contac
         contact = CONTACTS.read(call, msgspec.to_builtins(contact), stored_contact)
         CONTACTS.check(call, contact, stored_contact)
 
+    call.stop_if_preview(lambda: _draft_person(call, contact, account))
     # The contact comes first, because a change of the login is passed on to it and would outdate its revision.
     inner = replace(call, changes={})
     if contact is not None:
@@ -100,6 +102,11 @@ def save(call: Call, record: PersonRecord, change: PersonChange, *, needs_contac
     if contact is not None:
         return contact.id
     return account.id if account is not None and record.contact is None and record.user is None else record.id
+
+
+def _draft_person(call: Call, contact: Contact | None, account: UserAccount | None) -> ConfigDraft:
+    of_contact = CONTACTS.build_draft(call, [contact] if contact else [])
+    return ConfigDraft.combine([of_contact, USERS.build_draft(call, [account] if account else [])])
 
 
 def _build_contact(
@@ -184,6 +191,17 @@ def disable_login(call: Call, record: PersonRecord) -> None:
         save(call, record, PersonChange(login=LoginChange(enabled=False)))
 
 
+def draft_departure(call: Call, record: PersonRecord, replacement: str) -> ConfigDraft:
+    """Describe what letting a person go would write. Raises InputError if they would be deleted while in use."""
+    drafts = [USERS.build_draft(call, deleted=[record.user.name])] if record.user else []
+    for contact in _list_contacts(call, record):
+        if replacement:
+            drafts.append(draft_replacement(call, CONTACT, contact.id, replacement))
+        elif record.user is None:
+            CONTACTS.check(call, None, call.ask(CONTACTS.thing.get, contact.id))
+    return ConfigDraft.combine(drafts)
+
+
 def hand_over(call: Call, record: PersonRecord, replacement: str) -> None:
     """Put another contact in every place that names this person."""
     for contact in _list_contacts(call, record):
@@ -197,6 +215,7 @@ def delete(call: Call, record: PersonRecord) -> list[str]:
         require_right(call, "contacts:delete")
         CONTACTS.check(call, None, stored)
 
+    call.stop_if_preview(lambda: draft_departure(call, record, ""))
     warnings = []
     if record.user is not None and (account := call.ask(accounts.get, record.user.name)):
         require_right(call, "users:delete")

@@ -104,6 +104,8 @@ def _operation(endpoint: Endpoint, known: Schemas, schemes: Iterable[str]) -> Do
     }
     if endpoint.role:
         operation |= {"x-role": endpoint.role, "x-right": endpoint.right, "x-bounded": endpoint.bounded}
+    if endpoint.affects_paging:
+        operation["x-paging-effect"] = True
     if endpoint.body:
         has_options = any(not parameter.get("required") for parameter in operation["parameters"])
         operation["requestBody"] = _request_body(endpoint.body, known, has_options=has_options)

@@ -12,6 +12,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.rules.references import list_uses
 from canopsis.core.on_call import absences
+from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.check import noun_of
 from canopsis.core.references.dangling import HOSTS
 from canopsis.core.references.documents import Reference, rewrite
@@ -24,6 +25,7 @@ from canopsis.store.absences import ABSENCES
 from canopsis.store.access import users
 from canopsis.store.mongo.operations import Document
 from canopsis.store.references import holders, respelling
+from canopsis.store.references.names import KINDS_OF_FACTS
 from canopsis.store.references.uses import Use, find_spellings
 
 
@@ -32,10 +34,7 @@ def replace_everywhere(call: Call, kind: str, old: str, new: str) -> list[Use]:
 
     Each item passes the rights and checks of its own route before the first one is written.
     """
-    new = call.references.resolve_id(kind, new, "replacement")
-    if new == old:
-        raise InputError("replacement", new, f"another {noun_of(kind)}")
-    replacement = _Replacement(call=call, names=call.references.names, kind=kind, old=old, new=new)
+    replacement = _start_replacement(call, kind, old, new)
     uses = list_uses(call, kind, old)
     planned = [replacement.plan(use) for use in uses if use.kind in sections()]
     logins = [use.id for use in uses if use.kind == holders.USER]
@@ -43,6 +42,7 @@ def replace_everywhere(call: Call, kind: str, old: str, new: str) -> list[Use]:
     if any(use.kind == HOSTS for use in uses):
         _require_unscoped(call, "entities:update")
 
+    call.stop_if_preview(lambda: draft_replacement(call, kind, old, new))
     call.changes.update(before=[], after=[])
     for crud, existing, changed in planned:
         stored = call.ask(crud.put, changed, call.user, existing["rev"])
@@ -57,6 +57,22 @@ def replace_everywhere(call: Call, kind: str, old: str, new: str) -> list[Use]:
             replacement.in_absence(use.id)
     replacement.on_alarms()
     return uses
+
+
+def draft_replacement(call: Call, kind: str, old: str, new: str) -> ConfigDraft:
+    """Describe what ``replace_everywhere`` would write, as far as it matters for paging."""
+    replacement = _start_replacement(call, kind, old, new)
+    planned = (replacement.plan(use) for use in list_uses(call, kind, old) if use.kind in sections())
+    drafts = [crud.build_draft(call, [changed]) for crud, _, changed in planned]
+    successors = {(kind, old): replacement.new} if kind in KINDS_OF_FACTS else {}
+    return ConfigDraft.combine([*drafts, ConfigDraft(successors=successors)])
+
+
+def _start_replacement(call: Call, kind: str, old: str, new: str) -> _Replacement:
+    new = call.references.resolve_id(kind, new, "replacement")
+    if new == old:
+        raise InputError("replacement", new, f"another {noun_of(kind)}")
+    return _Replacement(call=call, names=call.references.names, kind=kind, old=old, new=new)
 
 
 @dataclass(frozen=True)

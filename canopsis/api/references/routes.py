@@ -12,6 +12,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many
 from canopsis.api.references.replacement import replace_everywhere
 from canopsis.api.rules.references import list_visible_uses, may_read
+from canopsis.core.paging_effect.draft import PAGING_KINDS
 from canopsis.core.references.dangling import DanglingReference
 from canopsis.core.references.fields import REPLACEABLE_KINDS, ROLE, refers_to
 from canopsis.core.rules.kinds import kinds
@@ -60,7 +61,8 @@ def _declare(kind_name: str) -> None:
     )
     answers = {200: "The items that were changed.", 404: item.none, 409: "An item has just changed: retry."}
     summary = f"Replace a {noun} with another one wherever it is named."
-    resource.put(path, summary, role="admin", body=body_of(body), answers=answers, **common)(replace_references)
+    writing = common | {"role": "admin", "affects_paging": kind_name in PAGING_KINDS}
+    resource.put(path, summary, body=body_of(body), answers=answers, **writing)(replace_references)
 
 
 for _kind in REPLACEABLE_KINDS:

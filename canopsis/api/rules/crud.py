@@ -12,6 +12,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup
 from canopsis.api.rules.references import check_item
+from canopsis.core.paging_effect.draft import PAGING_KINDS, ConfigDraft
 from canopsis.core.references.names import FORMER_NAMES
 from canopsis.core.rules.ambiguities import find_ambiguities, first_ambiguity
 from canopsis.core.rules.rule import MAX_SIZE, ConfigKind, ConfigObject, check_storable, document_of, parse
@@ -123,8 +124,13 @@ def crud_of[D: ConfigObject](kind: ConfigKind[D], masked: MaskedRuleStore[D] | N
         delete_all=stored.delete_all,
         item_kind=kind.name,
         check_links=partial(check_item, kind),
+        draft=partial(_build_draft, stored) if kind.name in PAGING_KINDS else None,
     )
     return crud if masked is None else replace(crud, masked=masked.shown, restored=masked.restored)
+
+
+def _build_draft[D: ConfigObject](stored: RuleStore[D], call: Call, item_id: str, item: D | None) -> ConfigDraft:
+    return ConfigDraft.of_item(stored.kind, item_id, None if item is None else call.ask(stored.whole, item))
 
 
 def parse_storable_rule[D: ConfigObject](kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:

@@ -9,6 +9,7 @@ import msgspec
 from msgspec import UNSET, Meta
 
 from canopsis.core.config_as_code.differences import ConfigDifference
+from canopsis.core.paging_effect.result import PagingEffect
 from canopsis.errors import bounded
 
 Action = Literal["create", "change", "delete", "refuse"]
@@ -36,6 +37,9 @@ class ConfigPlan(msgspec.Struct):
     spared: Annotated[int, Meta(description="The number of windows that pruning keeps, because others made them.")]
     fingerprint: Annotated[str, Meta(description="Send it as `expect` to apply exactly this plan.")]
     applied: Annotated[bool, Meta(description="Whether the changes were written.")] = False
+    effect: Annotated[
+        PagingEffect | None, Meta(description="Set in a plan that changes an item on which paging depends.")
+    ] = None
 
     @property
     def refused(self) -> list[ItemChange]:

@@ -1,0 +1,1 @@
+"""Shows what a change would do to paging, before it is saved."""

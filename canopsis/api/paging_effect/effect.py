@@ -1,0 +1,70 @@
+"""Finds the effect of a draft, and limits it to what the caller may see."""
+
+from dataclasses import replace
+from typing import cast
+
+from msgspec import structs
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.call import Call
+from canopsis.api.http.visibility import may_see_addresses
+from canopsis.api.on_call.team_scope import find_own_rota_ids
+from canopsis.api.rules.references import may_read
+from canopsis.core import budget
+from canopsis.core.notifications.recipients.address_masking import mask_addresses
+from canopsis.core.paging_effect.comparison import compare_versions, needs_confirmation
+from canopsis.core.paging_effect.draft import PAGING_KINDS, ConfigDraft
+from canopsis.core.paging_effect.result import PagingEffect
+from canopsis.core.paging_effect.seen_alerts import collect_conditions
+from canopsis.core.paging_effect.versions import WINDOW, VersionPair
+from canopsis.store import paging_effect
+
+
+def find_effect(call: Call, draft: ConfigDraft) -> PagingEffect | None:
+    """Return what a draft does to paging, or None if it changes nothing that paging depends on. Raises StoreError."""
+    if not draft.logins and not draft.successors and not any(map(_concerns_paging, draft.items.items())):
+        return None
+    # Stored rules must load, however long that takes. The draft has been validated within the request's limit.
+    with budget.unlimited():
+        versions = VersionPair(call.ask(paging_effect.read_config, draft), draft, call.now)
+    scope = call.site.roles.reach(cast(Identity, call.identity), "alarms:read", "notifications:read")
+    seen = call.ask(paging_effect.read_seen_alerts, collect_conditions(versions), scope, call.now)
+
+    effect = compare_versions(versions, seen.alerts)
+    effect.alarms_checked = seen.alarm_count
+    effect.is_complete &= seen.is_complete
+    _remove_foreign_duties(call, effect, draft)
+    if not may_see_addresses(call):
+        _mask_addresses(effect)
+    effect.needs_confirmation = needs_confirmation(effect)
+    return effect
+
+
+def _concerns_paging(item: tuple[tuple[str, str], dict[str, object] | None]) -> bool:
+    (kind, _), document = item
+    is_endless_window = kind == WINDOW and document is not None and not document.get("stop")
+    return kind in PAGING_KINDS or is_endless_window
+
+
+def _remove_foreign_duties(call: Call, effect: PagingEffect, draft: ConfigDraft) -> None:
+    """Keep what the caller edits, and what the readiness check would show them."""
+    scope = call.site.roles.reach(cast(Identity, call.identity), "on_call:read")
+    own_rota_ids = find_own_rota_ids(replace(call, scope=scope))
+    if own_rota_ids is not None:
+        effect.on_call = [
+            duty for duty in effect.on_call if (duty.kind, duty.id) in draft.items or duty.id in own_rota_ids
+        ]
+        effect.gaps = [
+            gap
+            for gap in effect.gaps
+            if (gap.kind, gap.id) in draft.items or gap.rota in own_rota_ids or may_read(call, gap.kind)
+        ]
+
+
+def _mask_addresses(effect: PagingEffect) -> None:
+    for duty in effect.on_call:
+        duty.before = duty.before and list(map(mask_addresses, duty.before))
+        duty.after = list(map(mask_addresses, duty.after))
+    for change in effect.alerts:
+        for recipients in (change.before, change.after):
+            recipients[:] = [structs.replace(known, name=mask_addresses(known.name)) for known in recipients]

@@ -1,0 +1,12 @@
+"""Compares paging before and after a change of the configuration, before that change is saved.
+
+- ``draft``: the unsaved change.
+- ``versions``: the configuration with and without it.
+- ``seen_alerts``: reduces the stored alarms to the few alerts that the rules can tell apart.
+- ``alert_changes``: tries those alerts in a dry run of each version.
+- ``duty_changes``: who is on call now, and the gaps that the readiness check finds in each version.
+- ``comparison``: runs both.
+- ``result`` and ``text``: what the user is shown.
+
+No module here decides who is paged.
+"""

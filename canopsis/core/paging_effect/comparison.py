@@ -1,0 +1,34 @@
+"""Puts the effect of a change together."""
+
+from collections.abc import Iterable
+
+from canopsis.core import budget
+from canopsis.core.paging_effect import duty_changes
+from canopsis.core.paging_effect.alert_changes import AlertComparison
+from canopsis.core.paging_effect.result import PagingEffect
+from canopsis.core.paging_effect.seen_alerts import SeenAlert
+from canopsis.core.paging_effect.versions import VersionPair
+from canopsis.errors import InputError
+
+
+def compare_versions(versions: VersionPair, alerts: Iterable[SeenAlert]) -> PagingEffect:
+    """Return what a change does. If that is too much work, return what was found until then."""
+    effect = PagingEffect()
+    comparison = None
+    try:
+        with budget.limited():
+            effect.on_call.extend(duty_changes.list_on_call(versions))
+            effect.gaps.extend(duty_changes.list_gaps(versions))
+            comparison = AlertComparison(versions)
+            for alert in alerts:
+                comparison.add(alert)
+    except InputError:
+        effect.is_complete = False
+    effect.gaps.sort(key=lambda gap: (not gap.is_new, gap.hours.start))
+    effect.alerts = [] if comparison is None else comparison.list_changes()
+    return effect
+
+
+def needs_confirmation(effect: PagingEffect) -> bool:
+    has_loss = any(gap.is_new for gap in effect.gaps) or any(change.is_loss for change in effect.alerts)
+    return has_loss or not effect.is_complete
