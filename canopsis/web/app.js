@@ -1,5 +1,6 @@
 /** The entry point of the console. */
-import { Problem, session } from "./base/api.js";
+import { Problem, session, writes } from "./base/api.js";
+import { affectsPaging } from "./base/document.js";
 import { html, render } from "./base/html.js";
 import { enter, me } from "./base/me.js";
 import { applyTheme } from "./base/prefs.js";
@@ -15,6 +16,9 @@ const App = () => (useStore(me) ? html`<${Shell} />` : html`<${Login} />`);
 applyTheme();
 await loadLanguage();
 session.lost = () => me.set(null);
+writes.review = async (request) => {
+  if (affectsPaging(request.method, request.path)) await (await import("./forms/paging_effect.js")).confirmLosses(request);
+};
 try {
   if (hasSession !== undefined) await enter();
 } catch (error) {

@@ -134,6 +134,7 @@ def test_disabling_a_rota_member_warns_that_they_will_not_be_notified(admin, sit
     admin.open("screen=people&item=duty_ann")
     page.get_by_role("button", name="Let go").click()
     page.get_by_role("dialog").locator("button.main").click()
+    page.get_by_role("alertdialog").get_by_role("button", name="Save anyway").click()
     expect(warning).to_contain_text("Ann <b>Lee</b> is not notified: the user duty_ann is disabled.")
     warning.get_by_role("link", name="rota duty-ops").click()
     expect(page.get_by_role("table", name="On call now")).to_contain_text("Nobody")

@@ -67,6 +67,7 @@ def test_a_person_is_added_changed_joined_and_let_go(admin, site):
     expect(dialog).to_contain_text("Takes turns in the rota Crew")
     admin.take_picture("people-leave")
     press("Confirm")
+    page.get_by_role("alertdialog").get_by_role("button", name="Save anyway").click()
     expect(admin.status_message("Still to hand over")).to_contain_text("Takes turns in the rota Crew")
     admin.take_picture("people-left")
     press("Hand over")

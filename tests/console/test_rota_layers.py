@@ -51,6 +51,7 @@ def test_a_member_and_a_layer_in_another_zone_are_added_and_shown_in_the_readers
     layer.get_by_label("Hours", exact=True).fill("Mon-Fri 05:00-13:00")
     admin.take_picture("on-call-layer-form")
     dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_have_count(0)
     admin.open("screen=on-call&item=layer-ops&day=2041-01-16")
     expect(layers).to_contain_text("Sun–Thu 21:00–05:00")  # noqa: RUF001
     expect(layers.locator(".result .track")).to_contain_text("Cy")

@@ -22,6 +22,9 @@ export const session = { lost: () => {} };
 /** Words a failed call for the reader. The page replaces it: a shared worker has no translations. */
 export const errors = { explain: (/** @type {number} */ _status, /** @type {string} */ detail) => detail };
 
+/** Runs before each write, and can reject it. The page replaces it, to ask before alerts lose their last person. */
+export const writes = { review: async (/** @type {{method: string, path: string, body?: unknown}} */ _request) => {} };
+
 /** @param {number} status @param {Record<string, any>} facts */
 const failed = (status, facts) => new Problem(status, { ...facts, detail: errors.explain(status, facts.detail ?? `${status}`) });
 
@@ -89,6 +92,7 @@ function parsed(text) {
  * @returns {Promise<Answer>}
  */
 export async function call(method, path, { query, body, headers = {}, signal } = {}) {
+  if (method !== "GET") await writes.review({ method, path, body });
   /** @type {Record<string, string>} */
   const sent = { Accept: "application/json", "X-Requested-With": "console", ...headers };
   if (body !== undefined) sent["Content-Type"] ??= "application/json";

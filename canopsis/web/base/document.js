@@ -85,6 +85,15 @@ export function operation(method, path) {
 }
 
 /**
+ * Returns whether a request can change who is paged.
+ * @param {string} method @param {string} path with ids in place of its parameters
+ */
+export function affectsPaging(method, path) {
+  const matches = (/** @type {string} */ route) => new RegExp(`^${route.replace(/\{[^}]*\}/g, "[^/]+")}$`).test(path);
+  return Object.entries(known.paths).some(([route, methods]) => methods[method.toLowerCase()]?.["x-paging-effect"] && matches(route));
+}
+
+/**
  * Returns the paths below `path` that add one segment: of `/x/{id}`, those like `/x/{id}/retry`; none where there is no path.
  * @param {string} path
  */

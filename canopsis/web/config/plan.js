@@ -1,10 +1,11 @@
 /** A plan: each item that would change, with its fields before and after. */
 import { html, useState } from "../base/html.js";
 import { number, t } from "../base/text.js";
+import { PagingEffect } from "../forms/paging_effect.js";
 
 /** @typedef {{field: string, before?: unknown, after?: unknown, added?: unknown[], removed?: unknown[], secret?: boolean}} Difference */
 /** @typedef {{kind: string, id: string, action: string, fields?: Difference[], reason?: string, warnings?: string[]}} Change */
-/** @typedef {{changes: Change[], unchanged: number, spared: number, fingerprint: string, applied: boolean}} Planned */
+/** @typedef {{changes: Change[], unchanged: number, spared: number, fingerprint: string, applied: boolean, effect?: any}} Planned */
 
 const PAGE = 200;
 const LONGEST = 400;
@@ -25,6 +26,7 @@ export function Plan({ plan, isPartial = false }) {
   return html`<div class="plan">
     <p role="status"><b>${verdict(plan, isPartial)}</b> ${[...counts, t("Unchanged: {count}", { count: number(plan.unchanged) })].join(" · ")}</p>
     ${plan.spared > 0 && html`<p>${t("Windows that are kept because others made them: {count}", { count: number(plan.spared) })}</p>`}
+    <${PagingEffect} effect=${plan.effect} />
     <ul aria-label=${t("Changes")}>${rows.slice(0, most).map(({ title, change }) => html`<li class=${change.action}>
       <span class="deed">${t(title)}</span> ${change.kind} <b>${change.id}</b>
       ${change.reason && html`<p class="error">${change.reason}</p>`}

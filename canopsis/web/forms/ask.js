@@ -2,6 +2,7 @@
 import { html } from "../base/html.js";
 import { open } from "../ui/dialog.js";
 import { Form } from "./form.js";
+import { fetchEffect, PagingEffect, runConfirmed } from "./paging_effect.js";
 
 /**
  * Asks for what a call takes, and does it; what it refuses is told beside the field.
@@ -9,7 +10,8 @@ import { Form } from "./form.js";
  * @param {import("../base/document.js").Schema} schema
  * @param {((given: Record<string, any>) => Promise<unknown>) | null} act
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
- *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>}} [options] those of a form
+ *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>,
+ *   request?: (given: Record<string, any>) => any}} [options] those of a form
  */
 export const ask = (title, schema, act, options = {}) =>
   open(title, (done) => html`<${Form} schema=${schema} act=${act} done=${done} ...${options} />`);
@@ -21,3 +23,15 @@ export const ask = (title, schema, act, options = {}) =>
  */
 export const confirm = (title, act, options = {}) =>
   ask(title, { properties: {}, "x-summary": () => options.text }, act, { button: options.button });
+
+/**
+ * Asks whether something is to be deleted, and shows what that does to paging.
+ * @param {string} title @param {() => Promise<unknown>} remove
+ * @param {{path: string, text?: any}} options `path` is what `remove` deletes
+ */
+export async function confirmDeletion(title, remove, { path, text }) {
+  const request = { method: "DELETE", path };
+  const effect = await fetchEffect(request);
+  const details = (text || effect) && html`${text}<${PagingEffect} effect=${effect} />`;
+  confirm(title, effect ? () => runConfirmed(request, remove) : remove, { text: details });
+}

@@ -4,6 +4,7 @@ import { html, useEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
 import { draftsOf, fieldsOf, valuesOf } from "./draft.js";
 import { Fields, ownerOf } from "./fields.js";
+import { LivePagingEffect } from "./paging_effect.js";
 import { yamlIsThere } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -15,11 +16,13 @@ const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: ((given: Values) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
- *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>}} props
+ *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>,
+ *   request?: (given: Values) => any}} props
+ *   `request` returns the method, path and body that `act` would send, so that the form can show the effect on paging;
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
  *   on request; `effect` does both, and what it returns always stands beside the fields. Without `act`, the form only shows the effect.
  */
-export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect: ownEffect }) {
+export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect: ownEffect, request }) {
   /** @type {typeof ownEffect} */
   const effect = ownEffect ?? schema["x-effect"];
   const [drafts, setDrafts] = useState(() => draftsOf(schema, value));
@@ -89,6 +92,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   return html`<form ref=${box} onSubmit=${submit} novalidate>
     <div>${summary && html`<div class="form-summary">${summary}</div>`}<${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
     ${effect ? html`<section class="effect" tabindex="0" aria-label=${t("Preview")} aria-live="polite">${seen}</section>` : seen && html`<div ref=${result}>${seen}</div>`}
+    ${request && html`<${LivePagingEffect} drafts=${drafts} buildRequest=${() => yamlIsThere().then(() => request(valuesOf(schema, drafts)))} />`}
     <footer><button type="button" class="quiet" onClick=${done}>${act ? t("Cancel") : t("Close")}</button>
       ${preview && html`<button type="button" onClick=${() => attempted(async (given) => setSeen(await preview(given)))}>${t("Try")}</button>`}
       ${act && html`<button class="main" disabled=${busy}>${button}</button>`}</footer>

@@ -1,6 +1,6 @@
 /** A generic list screen with search, paging and actions. */
 import { get, post } from "../base/api.js";
-import { keyOf, operation, pathOfOne, whole } from "../base/document.js";
+import { affectsPaging, keyOf, operation, pathOfOne, whole } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { useLoaded } from "../base/loading.js";
 import { may } from "../base/me.js";
@@ -98,5 +98,6 @@ export async function askForNew(path, title, done, value) {
     testSavedItem(path, data[0], sendsTest);
     done();
   };
-  ask(title, schema, make, { value, button: t("Save"), ...trying(path) });
+  const request = (/** @type {Record<string, any>} */ { sendsTest: _, ...given }) => ({ method: "POST", path, body: schema["x-complete"]?.(given) ?? given });
+  ask(title, schema, make, { value, button: t("Save"), request: affectsPaging("POST", path) ? request : undefined, ...trying(path) });
 }

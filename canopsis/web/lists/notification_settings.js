@@ -25,8 +25,10 @@ export async function askForSettings(title, done) {
   /** @type {Settings} */
   const settings = (await get(SETTINGS)).data[0] ?? {};
   const itemPath = pathOfOne(SETTINGS);
+  const path = placeOf(itemPath, ID);
+  const request = (/** @type {Settings} */ values) => ({ method: "PUT", path, body: { description: settings.description, ...values } });
   const save = async (/** @type {Settings} */ values) => {
-    await call("PUT", placeOf(itemPath, ID), { body: { description: settings.description, ...values } });
+    await call("PUT", path, { body: request(values).body });
     say({ text: t("Settings saved") });
     if (values.heartbeat_url && values.heartbeat_url !== settings.heartbeat_url) runTest(SETTINGS, ID);
     done();
@@ -51,7 +53,7 @@ export async function askForSettings(title, done) {
   const warning = (/** @type {Settings} */ { console_url }) =>
     LOOPBACK.test(console_url || ownAddress) &&
     t("Links to 127.0.0.1 or localhost do not open on a phone. Enter the address that other people use for this console.");
-  ask(title, { properties, "x-summary": warning }, save, { value, button: t("Save") });
+  ask(title, { properties, "x-summary": warning }, save, { value, button: t("Save"), request });
 }
 
 /** @param {{screen: import("../base/route.js").Screen}} props */

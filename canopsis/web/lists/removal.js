@@ -1,11 +1,11 @@
 /** Before an item is deleted, shows what names it and offers a replacement. */
 import { call, get } from "../base/api.js";
 import { ITEM_KINDS, loadDirectory } from "../base/directory.js";
-import { operation, placeOf } from "../base/document.js";
+import { affectsPaging, operation, pathOfOne, placeOf } from "../base/document.js";
 import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
-import { ask, confirm } from "../forms/ask.js";
+import { ask, confirm, confirmDeletion } from "../forms/ask.js";
 
 /** @typedef {Record<string, any>} Item */
 
@@ -24,7 +24,11 @@ const OWN_QUESTIONS = {
   "/api/v1/users": async ({ id, full_name, connected_tools }, remove) => {
     const { contacts } = await loadDirectory();
     const contactIds = contacts.filter((contact) => (contact.user || contact.id) === id).map((contact) => contact.id);
-    return askToRemove({ list: CONTACTS, name: full_name || id, ids: contactIds, needsReplacement: false, tools: connected_tools }, remove);
+    const path = placeOf(pathOfOne("/api/v1/users"), id);
+    return askToRemove(
+      { list: CONTACTS, path, name: full_name || id, ids: contactIds, needsReplacement: false, tools: connected_tools },
+      remove,
+    );
   },
 };
 
@@ -39,13 +43,18 @@ export function askToDelete(list, item, remove) {
 
 const cutOffText = () => t("Without this login, these tools are cut off. Give each its own account under Tools.");
 
-/** @param {{list: string, name: string, ids: string[], needsReplacement: boolean, tools?: string[], title?: string}} item @param {() => Promise<unknown>} remove */
-async function askToRemove({ list, name, ids, needsReplacement, tools = [], title = t("Delete {id}?", { id: name }) }, remove) {
+/**
+ * @param {{list: string, name: string, ids: string[], needsReplacement: boolean, path?: string, tools?: string[], title?: string}} item
+ *   `path` is what `remove` deletes, if that is not the first of `ids`
+ * @param {() => Promise<unknown>} remove
+ */
+async function askToRemove({ list, name, ids, needsReplacement, path, tools = [], title = t("Delete {id}?", { id: name }) }, remove) {
+  const deletedPath = path ?? placeOf(pathOfOne(list), ids[0]);
   const usesPath = `${list}/{rule_id}/references`;
   const paths = may(operation("GET", usesPath)) ? ids.map((id) => placeOf(usesPath, id)) : [];
   const uses = (await Promise.all(paths.map((path) => get(path)))).flatMap((page) => page.data);
   const cutOff = tools.length > 0 && html`<p class="error">${cutOffText()}</p><ul>${tools.map((tool) => html`<li>${tool}</li>`)}</ul>`;
-  if (!uses.length) return confirm(title, remove, { text: cutOff });
+  if (!uses.length) return confirmDeletion(title, remove, { path: deletedPath, text: cutOff });
 
   const replacing = operation("PUT", usesPath);
   const heading = list === CONTACTS ? { title: "Who takes over" } : { title: "Replace it with" };
@@ -58,5 +67,14 @@ async function askToRemove({ list, name, ids, needsReplacement, tools = [], titl
   };
   const properties = may(replacing) ? { replacement } : {};
   const required = needsReplacement ? Object.keys(properties) : [];
-  return ask(title, { properties, required, "x-summary": summary }, replaceAndRemove);
+  const request = (/** @type {Item} */ body) => {
+    if (body.replacement) return { method: "PUT", path: paths[0], body };
+    return needsReplacement ? null : { method: "DELETE", path: deletedPath };
+  };
+  return ask(
+    title,
+    { properties, required, "x-summary": summary },
+    replaceAndRemove,
+    affectsPaging("DELETE", deletedPath) ? { request } : {},
+  );
 }

@@ -1,7 +1,7 @@
 /** The details and actions of one list item. */
 import { call } from "../base/api.js";
 import { recipientsInWords } from "../base/directory.js";
-import { below, operation, pathOfOne, placeOf, whole } from "../base/document.js";
+import { affectsPaging, below, operation, pathOfOne, placeOf, whole } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
@@ -68,7 +68,8 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   };
   const edit = async () => {
     const { id: _, ...properties } = put?.body?.properties ?? {};
-    ask(`${t("Edit")}: ${labelOf(item, id)}`, withTestChoice(await formOf(path, { ...put?.body, properties })), save, { value: item, button: t("Save"), ...trying(path, id) });
+    const request = (/** @type {Item} */ { sendsTest: _, ...body }) => ({ method: "PUT", path: place, body });
+    ask(`${t("Edit")}: ${labelOf(item, id)}`, withTestChoice(await formOf(path, { ...put?.body, properties })), save, { value: item, button: t("Save"), request: affectsPaging("PUT", place) ? request : undefined, ...trying(path, id) });
   };
   const removeNow = async () => {
     await call("DELETE", place);

@@ -5,7 +5,7 @@ import { operation, placeOf } from "../base/document.js";
 import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
-import { ask, confirm } from "../forms/ask.js";
+import { ask, confirmDeletion } from "../forms/ask.js";
 import { askToDelete } from "../lists/removal.js";
 import { say } from "../ui/toast.js";
 import { rotaFields, saveRota, toForm } from "./rota_form.js";
@@ -26,7 +26,8 @@ const fields = () => rotaFields(operation("POST", ROTAS)?.body?.properties ?? {}
 /** @param {(id: string) => void} done */
 export function makeRota(done) {
   const save = async (/** @type {Record<string, any>} */ given) => done((await saveRota(given, undefined, (rota) => post(ROTAS, rota))).data[0].id);
-  ask(t("New rota"), { properties: fields(), required: ["id"] }, save, { value: toForm({ timezone: ownZone() }), button: t("Save") });
+  const request = (/** @type {Record<string, any>} */ given) => saveRota(given, undefined, async (body) => ({ method: "POST", path: ROTAS, body }));
+  ask(t("New rota"), { properties: fields(), required: ["id"] }, save, { value: toForm({ timezone: ownZone() }), button: t("Save"), request });
 }
 
 /** @param {string} id @param {() => void} done */
@@ -38,8 +39,10 @@ export async function editRota(id, done) {
     say({ text: t("{id} saved", { id: given.name || id }) });
     done();
   };
+  const request = (/** @type {Record<string, any>} */ given) =>
+    saveRota(given, data[0].timezone ?? "UTC", async (body) => ({ method: "PUT", path: placeOf(ROTA, id), body }));
   const { id: _, ...properties } = fields();
-  ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { value: toForm(data[0]), button: t("Save") });
+  ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { value: toForm(data[0]), button: t("Save"), request });
 }
 
 /** @param {string} id @param {() => void} done */
@@ -76,5 +79,7 @@ export function reportOverride({ contact, warnings }) {
 }
 
 /** @param {string} rota @param {string} id @param {() => void} done */
-export const removeOverride = (rota, id, done) =>
-  confirm(id === "imported" ? t("Remove all imported shifts?") : t("Remove this override?"), () => call("DELETE", `${placeOf(OVERRIDES, rota)}/${id}`).then(done));
+export function removeOverride(rota, id, done) {
+  const path = `${placeOf(OVERRIDES, rota)}/${id}`;
+  confirmDeletion(id === "imported" ? t("Remove all imported shifts?") : t("Remove this override?"), () => call("DELETE", path).then(done), { path });
+}

@@ -7,7 +7,7 @@ import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
-import { ask, confirm } from "../forms/ask.js";
+import { ask, confirmDeletion } from "../forms/ask.js";
 import { formOf } from "../lists/rules.js";
 import { askWithLogins, makePassword } from "../setup/logins.js";
 import { say } from "../ui/toast.js";
@@ -91,11 +91,16 @@ export async function askForPaging(person, saved) {
   const { data, etag } = await get(path);
   const body = operation("PUT", CONTACT)?.body ?? {};
   const { id: _, ...properties } = body.properties;
+  const request = (/** @type {Item} */ given) => ({ method: "PUT", path, body: { user: "", ...given } });
   const save = async (/** @type {Item} */ given) => {
-    await call("PUT", path, { body: { user: "", ...given }, headers: { "If-Match": etag } });
+    await call("PUT", path, { body: request(given).body, headers: { "If-Match": etag } });
     saved();
   };
-  ask(`${t("Edit")}: ${nameOf(person)}`, await formOf(CONTACTS, { ...body, properties }), save, { value: data[0], button: t("Save") });
+  ask(`${t("Edit")}: ${nameOf(person)}`, await formOf(CONTACTS, { ...body, properties }), save, {
+    value: data[0],
+    button: t("Save"),
+    request,
+  });
 }
 
 /** @param {Item} person @param {(person: Item) => void} saved */
@@ -132,9 +137,11 @@ export async function askToLeave(person, done) {
     properties: person.contact ? { replacement } : {},
     "x-summary": () => html`<p>${effect}</p><${Dependents} person=${person} />`,
   };
+  const path = `${placeOf(PERSON, person.id)}/leave`;
+  const request = (/** @type {Item} */ body) => ({ method: "POST", path, body });
   const leave = async (/** @type {Item} */ body) => {
     try {
-      const [left] = (await post(`${placeOf(PERSON, person.id)}/leave`, body)).data;
+      const [left] = (await post(path, body)).data;
       if (login) reportDisabled(left);
       else done(null);
     } finally {
@@ -142,14 +149,15 @@ export async function askToLeave(person, done) {
       if (login) done(person);
     }
   };
-  ask(is_person ? t("Let {name} go", { name }) : t("Delete {id}?", { id: name }), schema, leave);
+  ask(is_person ? t("Let {name} go", { name }) : t("Delete {id}?", { id: name }), schema, leave, { request });
 }
 
 /** @param {Item} person @param {() => void} deleted */
 export function askToDelete(person, deleted) {
+  const path = placeOf(PERSON, person.id);
   const remove = async () => {
-    await call("DELETE", placeOf(PERSON, person.id));
+    await call("DELETE", path);
     deleted();
   };
-  confirm(t("Delete {id}?", { id: nameOf(person) }), remove, { text: html`<${Dependents} person=${person} />` });
+  return confirmDeletion(t("Delete {id}?", { id: nameOf(person) }), remove, { path, text: html`<${Dependents} person=${person} />` });
 }
