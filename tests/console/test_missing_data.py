@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import Route, expect
 
-from tests.console.browser import SCREENS, visiting
+from tests.console.browser import PHONE, SCREENS, visiting
 from tests.support.servers import eventually
 
 CLAIM = re.compile(
@@ -17,7 +17,7 @@ CLAIM = re.compile(
 
 NAMES = re.compile(r"/api/v1/(contacts|rotas|teams|receivers|users)\?limit=1000$")
 SCREENS_WITHOUT_DATA = {"config"}
-FAILURE = "the database does not answer"
+FAILURE = "The database does not answer"
 
 
 class SlowSite:
@@ -112,6 +112,15 @@ def test_a_screen_recovers_when_the_site_is_back(slow):
     banner.get_by_role("button", name="Try again").click()
     expect(slow.page.get_by_role("cell", name="edge-lyon/bgp")).to_be_visible()
     expect(banner).to_have_count(0)
+
+
+def test_on_a_phone_the_details_can_be_closed_below_the_banner(browser, site, session):
+    with visiting(browser, site, storage_state=session, **PHONE) as visitor:
+        visitor.page.route("**/host-timeline?*", lambda route: route.fulfill(status=503))
+        visitor.open("screen=hosts&item=component:db1")
+        expect(visitor.page.get_by_role("button", name="Try again")).to_be_in_viewport()
+        visitor.page.locator(".drawer").get_by_role("button", name="Close").tap()
+        expect(visitor.page.locator(".drawer")).to_have_count(0)
 
 
 def test_the_rows_of_one_search_are_not_shown_for_another(slow):

@@ -188,3 +188,6 @@ def test_the_selection_bar_long_names_and_the_sla_table_fit_a_phone(browser, sit
             visitor.open(f"screen={screen}")
             expect(page.get_by_role("button", name=LONG).first).to_be_visible()
             assert page.evaluate(CUT_OFF, ".list, td, td button") == [], screen
+        visitor.open("screen=status")
+        expect(page.get_by_role("heading", name="Servers")).to_be_visible()
+        assert page.evaluate(CUT_OFF, "td") == []

@@ -17,6 +17,7 @@ export function resultInWords({ met, closed, deleted, at_risk: atRisk }) {
 
 /** @param {{figures: Figures}} props */
 export function Result({ figures }) {
+  if (figures.met === null) return null;
   const tone = figures.met ? "met" : "error";
   return html`<b class=${figures.at_risk ? "at-risk" : tone}>${resultInWords(figures)}</b>`;
 }

@@ -38,7 +38,7 @@ export function Status() {
   const site = error ? null : page?.data[0];
   return html`<main class="things status"><div class="tools"><h1>${t("Status")}</h1>${site && html`<span class="count">Canopsis ${site.version}</span>`}</div>
     ${!site && html`<${NotLoaded} error=${error} />`}
-    ${site && html`<section class="list" tabindex="0" aria-label=${t("Status")}>
+    ${site && html`<section class="list stacked" tabindex="0" aria-label=${t("Status")}>
       ${(site.problems.length > 0 || !site.forecasts.some(isNear)) && html`<${Problems} problems=${site.problems} />`}
       ${site.forecasts.length > 0 && html`<${Forecasts} forecasts=${site.forecasts} />`}
       ${PARTS.filter(([name]) => site[name].length).map(([name, title, columns]) => html`<h2>${t(title)}</h2><${Table} rows=${site[name]} columns=${columns} cells=${CELLS} label=${t(title)} />`)}

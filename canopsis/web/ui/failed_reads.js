@@ -3,6 +3,7 @@ import { html, useEffect } from "../base/html.js";
 import { failedReads } from "../base/loading.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
+import { capitalised } from "./format.js";
 
 const RETRY_MS = 10_000;
 
@@ -19,6 +20,6 @@ export function FailedReadsBanner() {
   }, [Boolean(first)]);
   if (!first) return null;
   return html`<div class="failed-reads" role="alert">
-    <p><b>${t("Some data could not be loaded. This screen may be incomplete or out of date.")}</b> <span>${first.message}</span></p>
+    <p><b>${t("Some data could not be loaded. This screen may be incomplete or out of date.")}</b> <span>${capitalised(first.message)}</span></p>
     <button onClick=${retryAll}>${t("Try again")}</button></div>`;
 }

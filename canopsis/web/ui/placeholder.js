@@ -1,6 +1,7 @@
 /** What a list shows in place of its items. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
+import { capitalised } from "./format.js";
 import { ManualLink } from "./manual_link.js";
 
 export const Loading = () => html`<p class="empty" aria-busy="true">${t("Loading…")}</p>`;
@@ -10,7 +11,7 @@ export const Loading = () => html`<p class="empty" aria-busy="true">${t("Loading
  * @param {{error: string}} props
  */
 export const NotLoaded = ({ error }) =>
-  error ? html`<p class="empty error" role="alert">${t("This could not be loaded.")} ${error}</p>` : html`<${Loading} />`;
+  error ? html`<p class="empty error" role="alert">${t("This could not be loaded.")} ${capitalised(error)}</p>` : html`<${Loading} />`;
 
 /** @param {{help: string, children: any}} props `children` say what to do; `help` is a page of the manual */
 export const Empty = ({ help, children }) => html`<p class="empty">${children} <${ManualLink} page=${help}>${t("See the manual")}<//></p>`;
