@@ -46,7 +46,7 @@ _LIST = Listing(
 )
 _TYPES = tuple(name for name, declared in EVENT_TYPES.items() if declared.kept)
 _WITH_STATE = tuple(name for name, declared in EVENT_TYPES.items() if "state" in declared.struct.__struct_fields__)
-_SEARCHED = (*subject.ENTITY_NAMES, "connector_name", "output")
+_SEARCHED = (*subject.ENTITY_NAMES, "output")
 _MAX_CLOCK_SKEW = 300.0
 _ID_PRECISION = 0.005
 """Seconds by which the order of segment ids can differ from the order of arrival.
@@ -99,7 +99,7 @@ class EventQuery(SubjectQuery, frozen=True):
     LIST = _LIST
 
     event_type: Annotated[Sequence[str] | None, several("Only these types.", _TYPES)] = None
-    search: Annotated[str, words("Words to find in the component, the resource, the source or the output.")] = ""
+    search: Annotated[str, words("Words to find in the component, the resource or the output.")] = ""
     excluded: Annotated[
         Sequence[EventQuery],
         terms("Exclude events that match this word, or this name and value (`state:ok`)."),
