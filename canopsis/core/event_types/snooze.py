@@ -1,11 +1,14 @@
 """Snooze: an operator mutes an alarm, and a timer ends the snooze."""
 
+from collections.abc import Mapping
+from typing import Any
+
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Alert, SnoozeMark
 from canopsis.core.alarms.alert_updates import expire_mark
 from canopsis.core.alarms.alerts import firing_alerts
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
+from canopsis.core.alarms.change import WITH_CAUSE, Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.alerts import FINGERPRINT, AlertAction, leaves_other_alerts, mark_alert
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
@@ -28,7 +31,9 @@ class Unsnooze(Action, tag="unsnooze"):
 
 def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     if alarm.snooze is not None:
-        return None
+        is_later = min(event.timestamp, now) > alarm.snooze.t
+        if not is_later or leaves_other_alerts(event, alarm) or not _may_replace(alarm, event.extra):
+            return None
     if leaves_other_alerts(event, alarm):
         return mark_alert(event, alarm, now, kind="snooze", duration=event.duration, keep_if_worse=event.keep_if_worse)
     draft = Draft(event, alarm, now)
@@ -42,6 +47,14 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
         draft.set(mark_states=alarm.mark_states | {"snooze": STATES.index("critical")})
     draft.step("snooze", speaker(event), int(until))
     return draft.change()
+
+
+def _may_replace(alarm: Alarm, given: Mapping[str, Any]) -> bool:
+    """Return whether a snooze with these event fields takes the place of the alarm's present one."""
+    if given.get("alert_fingerprint"):
+        return False
+    # A snooze of the alarm itself outranks one of its group, because it outlasts the group.
+    return not given.get(WITH_CAUSE) or "snooze" in alarm.with_cause
 
 
 def _keep_snooze_if_worse(alert: Alert) -> Alert:
@@ -91,6 +104,7 @@ DECLARED = (
         {"duration": _DURATION, "keep_if_worse": _KEEP_IF_WORSE, "alert_fingerprint": FINGERPRINT},
         act=_snooze,
         objection=_why_not_snooze,
+        overrides=_may_replace,
     ),
     EventType(Unsnooze, "End the snooze of an alarm.", act=_unsnooze, objection=_not_snoozed, due=_unsnooze_due),
 )

@@ -3,7 +3,8 @@
 import pytest
 from msgspec.structs import replace
 
-from canopsis.core.alarms.alarm import SnoozeMark
+from canopsis.core.alarms.alarm import SYSTEM, SnoozeMark
+from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.snooze import Snooze, Unsnooze
 from canopsis.core.events.event import Event
@@ -28,9 +29,24 @@ def test_snooze_defaults_to_five_minutes():
     assert alarm.snooze.until == NOW + 300
 
 
-def test_second_snooze_has_no_effect():
-    alarm = alarm_after(act(Snooze, 0, "s1"), alarm=ALARM)
-    again = act(Snooze, 10, "s2", "bob")
+@pytest.mark.parametrize("duration", [60.0, 3600.0])
+def test_a_second_snooze_replaces_the_first(duration):
+    alarm = alarm_after(act(Snooze, 0, "s1"), act(Snooze, 10, "s2", "bob", duration=duration), alarm=ALARM)
+    assert (alarm.snooze.author, alarm.snooze.until) == ("bob", NOW + 10 + duration)
+
+
+def test_a_shortened_snooze_ends_for_every_alert():
+    first, second = (check(2, at, f"e{at}", alert_fingerprint=f"alert{at}") for at in (0, 1))
+    long_snooze = act(Snooze, 2, "s1", duration=3600.0, keep_if_worse=True)
+    alarm = alarm_after(
+        first, second, long_snooze, act(Snooze, 10, "s2", duration=60.0), act(Unsnooze, 70, "t", SYSTEM)
+    )
+    assert not alarm.has_mark("snooze")
+
+
+@pytest.mark.parametrize("again", [act(Snooze, 5, "s2", "bob"), act(Snooze, 20, "s2", "bob", extra={WITH_CAUSE: True})])
+def test_a_snooze_is_not_replaced_by_an_older_one_or_by_that_of_its_group(again):
+    alarm = alarm_after(act(Snooze, 10, "s1"), alarm=ALARM)
     assert apply(again, alarm) is None
     assert outcome_of(again, alarm, None) == "ann snoozed it already"
 
