@@ -121,3 +121,19 @@ def test_the_settings_form_offers_the_address_of_the_browser_and_the_recipients_
         visitor.take_picture("notification-settings")
     [saved] = site.web.get(SETTINGS).json["data"]
     assert (saved["console_url"], saved["fallback"]) == (site.url, ["contact:some-operator"])
+
+
+@pytest.mark.usefixtures("inbox")
+def test_the_details_keep_an_alert_that_has_ended(browser, site):
+    def report(key, state):
+        site.send(check("two-alerts", state) | {"alert_fingerprint": key, "output": f"{key} fails"})
+
+    report("disk", 1)
+    report("lag", 1)
+    with visiting(browser, site) as visitor:
+        visitor.log_in(query="component=two-alerts")
+        visitor.row("2 alerts").locator("b").first.click()
+        report("lag", 0)
+        expect(visitor.page.get_by_role("region", name="Ended alerts")).to_contain_text("lag fails")
+        visitor.take_picture("ended-alerts")
+    report("disk", 0)

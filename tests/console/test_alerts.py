@@ -30,7 +30,7 @@ def test_an_operator_acknowledges_one_alert_resolves_another_and_then_the_alarm(
     admin.page.get_by_role("dialog").get_by_label("Message").fill("replica removed")
     confirm.click()
     expect(alerts).to_have_count(1)
-    expect(admin.page.locator(".steps .what")).to_contain_text(["alert ended", "new alert"])
+    expect(admin.page.locator(".steps .what")).to_contain_text(["alert ended", "one alert acknowledged", "new alert"])
     expect(admin.page.locator(".steps")).to_contain_text("replica removed")
     admin.choose_action("Resolve")
     confirm.click()

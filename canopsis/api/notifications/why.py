@@ -20,6 +20,7 @@ from canopsis.core.notifications.why import applied_rules
 from canopsis.core.notifications.why.explanation import AlarmExplanation, Delivery, EventTrail, UnmatchedRule
 from canopsis.core.notifications.why.problem_state import (
     AlertState,
+    EndedAlertState,
     ProblemState,
     select_alarm,
     withhold,
@@ -92,6 +93,7 @@ class _AlarmExplainer:
             created=alarm.created,
             problem_state=state and self._restrict(state),
             alerts=self._alerts(),
+            ended_alerts=self._ended_alerts(),
             told=select_first_and_last(messages),
             held=record.held(),
             next=record.next(),
@@ -132,6 +134,12 @@ class _AlarmExplainer:
         alerts = list(self._part.list_alerts(self._alarm))
         for listed in alerts if self._has_hidden_relatives else ():
             listed.problem_state, listed.paged = self._restrict(listed.problem_state), ()
+        return alerts
+
+    def _ended_alerts(self) -> list[EndedAlertState]:
+        alerts = self._part.list_ended_alerts(self._alarm)
+        for listed in alerts if self._has_hidden_relatives else ():
+            listed.paged = ()
         return alerts
 
     def _timing_rules(self) -> TimingRules:

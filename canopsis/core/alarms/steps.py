@@ -17,7 +17,13 @@ MAX_INLINE_STEPS = 10
 MAX_SEGMENT_STEPS = 100
 
 _MOVES = frozenset({"stateinc", "statedec"})
-_ACTIONS = frozenset({"ack", "snooze", "cancel", "assign", "comment", "changestate", "declareticket", "assocticket"})
+ALERT_MARK_STEPS = {"ack": "alertack", "snooze": "alertsnooze"}
+"""The step types of an action that covers only one of an alarm's alerts."""
+
+_ACTIONS = frozenset(
+    {"ack", "snooze", "cancel", "assign", "comment", "changestate", "declareticket", "assocticket"}
+    | {*ALERT_MARK_STEPS.values()}
+)
 
 SegmentIdFactory = Callable[[int], str]
 """A function that returns the id for a new history segment, given its number of steps."""

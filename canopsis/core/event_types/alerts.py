@@ -6,6 +6,7 @@ from canopsis.core.alarms.alarm import Alarm, Alert, AlertMark, MutingMark
 from canopsis.core.alarms.alert_updates import record_ended_alerts, show_worst_alert, store_alerts
 from canopsis.core.alarms.alerts import firing_alerts, worst
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action, Event
@@ -80,8 +81,8 @@ def mark_alert(
         keep_if_worse=keep_if_worse,
     )
     # Pagers stop ringing on the step "ack", so only the mark of the last alert may add that.
-    verb = "Acknowledged" if kind == "ack" else "Snoozed"
-    draft.step("comment", mark.author, alarm.state, f"{verb} the alert: {target.output}")
+    message = f"{target.output} ({event.output})" if event.output else target.output
+    draft.step(ALERT_MARK_STEPS[kind], mark.author, alarm.state, message)
     store_alerts(draft, [alert.with_mark(mark) if alert is target else alert for alert in alerts])
     return draft.change()
 

@@ -6,6 +6,7 @@ from typing import Any
 from canopsis.core import status
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import ACTIVATE, ENTER, FLAPS, LEAVE, OPENED, RESUME
+from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.regroup import Regroup
@@ -34,11 +35,19 @@ ESCALATED, REPEATED = "escalation", "reminder"
 TEST = "test"
 
 
+def word_of_step(step_type: str) -> str:
+    """Return the type of change that a step counts as in a rule's ``on``.
+
+    An action on one alert counts as a comment. As ``ack``, it would stop the pagers for all of the alarm's alerts.
+    """
+    return "comment" if step_type in ALERT_MARK_STEPS.values() else step_type
+
+
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the types of change that an alert reports, such as ``opened`` or ``ack``, except muted changes."""
     steps = [step for step in alert["steps"] if not step.get("muted")]
     words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
     for step in steps:
-        words += step["counts"] if step["type"] in (ACTIVATE, RESUME) else [step["type"]]
+        words += step["counts"] if step["type"] in (ACTIVATE, RESUME) else [word_of_step(step["type"])]
     is_new = any(word in words for word in (OPENED, TRANSITION_STEP_TYPES["status", True]))
     return tuple(dict.fromkeys([*words, NO_EVENTS] if is_new and alert.get("status") == status.NO_EVENTS else words))

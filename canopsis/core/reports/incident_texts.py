@@ -31,6 +31,8 @@ ENGLISH = {
     "state_3": "Unknown",
     "step_ack": "Acknowledged",
     "step_ackremove": "Acknowledgement removed",
+    "step_alertack": "One alert acknowledged",
+    "step_alertsnooze": "One alert snoozed",
     "step_assign": "Assigned",
     "step_unassign": "Unassigned",
     "step_page": "Paged by hand",

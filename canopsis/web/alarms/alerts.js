@@ -1,4 +1,4 @@
-/** The firing alerts in an alarm's details. */
+/** The firing and the ended alerts in an alarm's details. */
 import { personName } from "../base/directory.js";
 import { html, useState } from "../base/html.js";
 import { brief, exact, number, t } from "../base/text.js";
@@ -30,6 +30,24 @@ export function Alerts({ alarm, explanation }) {
   return html`<section class="firing-alerts" aria-label=${t("Firing alerts")}>
     <h3>${t("Firing alerts")} <small>${number(countAlerts(alerts))}</small></h3>
     <ul>${items}</ul>
+    ${shown.length < alerts.length && html`<button class="more" onClick=${() => setShowsAll(true)}>${t("Show all alerts")}</button>`}
+  </section>`;
+}
+
+/** @param {{alerts: Alert[]}} props those of the alarm's explanation, the latest first */
+export function EndedAlerts({ alerts }) {
+  const [showsAll, setShowsAll] = useState(false);
+  if (!alerts.length) return null;
+  const shown = showsAll ? alerts : alerts.slice(0, FIRST_SHOWN);
+  const namesOf = (/** @type {string[]} */ paged) => paged.map(personName).join(", ");
+  const item = (/** @type {Alert} */ { id, text, ended, paged }) => html`<li key=${id}>
+    <p><b>${text}</b></p>
+    <p><small><time title=${exact(ended)}>${t("Ended: {time}", { time: brief(ended) })}</time></small></p>
+    ${paged.length > 0 && html`<p><small>${t("Paged earlier: {names}", { names: namesOf(paged) })}</small></p>`}
+  </li>`;
+  return html`<section class="firing-alerts" aria-label=${t("Ended alerts")}>
+    <h3>${t("Ended alerts")} <small>${number(alerts.length)}</small></h3>
+    <ul>${shown.map(item)}</ul>
     ${shown.length < alerts.length && html`<button class="more" onClick=${() => setShowsAll(true)}>${t("Show all alerts")}</button>`}
   </section>`;
 }

@@ -27,6 +27,8 @@ const STEPS = [
   { name: "ackremove", label: "acknowledgement removed" },
   { name: "alertsend", label: "alert ended" },
   { name: "alertend", label: "alert ended" },
+  { name: "alertack", label: "one alert acknowledged" },
+  { name: "alertsnooze", label: "one alert snoozed" },
   { name: "newalert", label: "new alert" },
   { name: "assign", label: "assigned" },
   { name: "unassign", label: "assignment removed" },

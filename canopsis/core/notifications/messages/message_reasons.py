@@ -7,7 +7,7 @@ from typing import Any
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.muting import ENTER, FLAPS, LEAVE, OPENED
 from canopsis.core.alarms.paging_history import PageRequest
-from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
+from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED, word_of_step
 from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.core.notifications.messages.message_status import message_status, worst_state
 from canopsis.core.notifications.messages.wording import counted, join_names, one_line, title_of
@@ -23,6 +23,8 @@ _ACTION_VERBS = {
     "cancel": "cancelled",
     "uncancel": "restored the alarm",
     "comment": "commented",
+    "alertack": "acknowledged one alert",
+    "alertsnooze": "snoozed one alert",
     "assign": "assigned the alarm",
     "unassign": "removed the assignment",
     "page": "paged",
@@ -70,7 +72,7 @@ class OperatorAction:
 
 def find_actions(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> list[OperatorAction]:
     """Return the operator actions that a message reports, such as acknowledgements and comments."""
-    steps = {step["type"]: step for step in alert.get("steps", ())}
+    steps = {word_of_step(step["type"]): step for step in alert.get("steps", ())}
     actions = []
     for word in happened:
         if word not in _ACTION_VERBS or (word == RESOLVED and not _is_resolved_by_hand(alert)):
@@ -78,7 +80,8 @@ def find_actions(alert: Mapping[str, Any], happened: Sequence[str], context: Mes
         # The alarm fields `ack`, `snooze` and `cancel` are named like their steps, and are kept for longer.
         record = alert.get(word) or steps.get(word, {})
         author = record.get("author") or "Somebody"
-        summary = f"{'Canopsis' if author == SYSTEM else context.get_name(author)} {_ACTION_VERBS[word]}"
+        verb = _ACTION_VERBS[record.get("type", word)]
+        summary = f"{'Canopsis' if author == SYSTEM else context.get_name(author)} {verb}"
         actions.append(OperatorAction(summary, one_line(record.get("message", ""), MAX_COMMENT)))
     return actions
 

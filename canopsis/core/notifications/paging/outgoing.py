@@ -13,7 +13,7 @@ from canopsis.core.alarms.alerts import firing_alerts, subjects_of_alert
 from canopsis.core.alarms.marks import CAME_BACK
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.notifications.happenings import RESOLVED, word_of_step
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext, with_context
 from canopsis.core.notifications.messages.wording import MAX_LISTED, MAX_NAMED
 from canopsis.core.notifications.paging.group import TrackedAlarm
@@ -61,8 +61,8 @@ class OutgoingMessage:
     def build_snapshot(self, alarm: Alarm) -> dict[str, Any]:
         """Return the snapshot of the alarm to store in the outbox, with one timeline entry for each reported change."""
         entry, context = self.entry, self._complete_context(alarm)
-        real_steps = {step.type: to_builtins(step) for step in alarm.steps if not step.muted}
-        real_steps |= {step["type"]: step for step in self.steps}
+        real_steps = {word_of_step(step.type): to_builtins(step) for step in alarm.steps if not step.muted}
+        real_steps |= {word_of_step(step["type"]): step for step in self.steps}
         steps = [
             real_steps.get(word) or to_builtins(Step(word, entry.at, SYSTEM, "", alarm.state, entry.event_id))
             for word in entry.happened

@@ -8,7 +8,7 @@ from msgspec import Meta
 from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.notifications.why.findings import Finding
-from canopsis.core.notifications.why.problem_state import AlertState, ProblemState
+from canopsis.core.notifications.why.problem_state import AlertState, EndedAlertState, ProblemState
 
 
 class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
@@ -92,6 +92,7 @@ class AlarmExplanation(msgspec.Struct, kw_only=True):
     created: float
     problem_state: Annotated[ProblemState | None, Meta(description="Null if the alarm is OK or resolved.")] = None
     alerts: Annotated[list[AlertState], Meta(description="The firing alerts. Empty if only plain checks fail.")] = []
+    ended_alerts: Annotated[list[EndedAlertState], Meta(description="The alerts that have ended recently.")] = []
     told: Annotated[list[Delivery], Meta(description="The first and the latest message to each receiver.")]
     held: Annotated[list[Finding], Meta(description="Why a rule skipped a recipient, or stopped notifying.")]
     next: Annotated[list[Finding], Meta(description="Who will be notified when, if nobody acknowledges.")]

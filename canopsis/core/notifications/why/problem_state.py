@@ -8,10 +8,10 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.alerts import firing_alerts
-from canopsis.core.alarms.paging_history import NEVER, Mute, PagingHistory
+from canopsis.core.alarms.paging_history import NEVER, AlertHistory, Mute, PagingHistory
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Group, Member, TrackedAlarm
-from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Page
+from canopsis.core.notifications.paging.log import NO_DESTINATION, OWN_NOTIFIER, LogEntry, Page
 from canopsis.core.notifications.paging.problems import Problem
 from canopsis.core.notifications.paging.waits import MAX_WAIT
 from canopsis.core.notifications.recipients.directory import Audience
@@ -60,6 +60,15 @@ class AlertState(msgspec.Struct, kw_only=True):
     paged: tuple[str, ...]
 
 
+class EndedAlertState(msgspec.Struct, kw_only=True):
+    """An alert that has ended recently, and the people and receivers that were paged for it."""
+
+    id: str
+    text: str
+    ended: float
+    paged: tuple[str, ...]
+
+
 @dataclass(slots=True)
 class AlarmProblems:
     """The part of a decision that concerns one alarm.
@@ -103,6 +112,16 @@ class AlarmProblems:
                 paged = tuple(dict.fromkeys((*self._list_paged(at), *state.reached)))
                 yield AlertState(id=alert.id, alert=alert, problem_state=state, paged=paged)
 
+    def list_ended_alerts(self, alarm: Alarm) -> list[EndedAlertState]:
+        """Return the ended alerts that the alarm's paging history still has, the latest first."""
+        [history] = [tracked.history for tracked in self.member.alarms if tracked.id == alarm.id]
+        ended = []
+        for alert in history.alerts:
+            if alert.id and not alert.spans[-1].state:
+                paged = tuple(dict.fromkeys(self._list_paged_earlier(alarm.entity_id, alert)))
+                ended.append(EndedAlertState(id=alert.id, text=alert.text, ended=alert.spans[-1].at, paged=paged))
+        return sorted(ended, key=lambda alert: -alert.ended)
+
     def _list_failing(self, alert: int) -> list[Problem]:
         failing = (problem for problem in self.problems if problem.timeline.is_failing)
         return [problem for problem in failing if problem.timeline.alert == alert or problem.request]
@@ -111,8 +130,20 @@ class AlarmProblems:
         for cover in (cover for problem in self._list_failing(alert) for cover in problem.covers):
             entry = cover.page.entry
             if cover.is_counting and cover.page.is_delivered and entry.destination != OWN_NOTIFIER:
-                contact = self.group.directory.contacts.get(entry.contact)
-                yield (contact and contact.name) or entry.contact or entry.destination
+                yield self._name_recipient(entry)
+
+    def _list_paged_earlier(self, entity_id: str, alert: AlertHistory) -> Iterator[str]:
+        """Read the log itself, because a decision has no problem for an alert that ended some time ago."""
+        for page in self.group.log.pages_mentioning(entity_id):
+            entry = page.entry
+            mention = entry.mentions.get(entity_id, {}).get(alert.id)
+            is_for_alert = mention is not None and bool(mention.claims) and entry.at >= alert.spans[0].at
+            if is_for_alert and page.is_delivered and entry.destination not in (NO_DESTINATION, OWN_NOTIFIER):
+                yield self._name_recipient(entry)
+
+    def _name_recipient(self, entry: LogEntry) -> str:
+        contact = self.group.directory.contacts.get(entry.contact)
+        return (contact and contact.name) or entry.contact or entry.destination
 
     def _find_alert_state(self, alert: int) -> ProblemState:
         problems = self._list_failing(alert)

@@ -1,6 +1,7 @@
 """Who learns of an action on an alarm, of another state, and of its end."""
 
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
+from canopsis.core.notifications.messages.message_reasons import explain
 from canopsis.core.on_call.contact import Contact
 from tests.unit.core.notifications.paging.site import (
     ANN,
@@ -138,3 +139,14 @@ def test_deleting_an_alarm_cancels_its_page():
     site.check()
     site.records.alarms.clear()
     assert site.wait(HOUR) == []
+
+
+def test_acknowledging_one_alert_is_not_logged_or_reported_as_a_comment():
+    site = Site(rule(after=0, on=["opened", "comment"]))
+    site.fire("disk")
+    site.fire("memory")
+    site.wait(HOUR)
+    site.act("ack", alert_fingerprint="disk", output="on it")
+    assert [(step.type, step.message) for step in site.alarm.steps[-1:]] == [("alertack", "disk (on it)")]
+    message = site.last
+    assert explain(message.alert, message.happened, message.context) == 'ann acknowledged one alert: "disk (on it)"'

@@ -241,3 +241,11 @@ def test_the_mark_nobody_notified_applies_only_to_the_alert_whose_page_failed():
     site.fail(WEB)
     page_alert(site, "b", team="web")
     assert list_alerts(site) == {"a": ("paged", "delivered", ("Ann",)), "b": ("not_notified", "failed", ())}
+
+
+def test_an_ended_alert_still_lists_who_was_paged_for_it():
+    site = page_alert(page_alert(Site(BY_TEAM), "a", team="ann"), "b", team="web")
+    site.fire("a", 0, team="ann")
+    site.wait(3600)
+    ended = select_alarm(site.decide(), site.alarm).list_ended_alerts(site.alarm)
+    assert [(alert.text, alert.paged) for alert in ended] == [("a", ("Ann",))]
