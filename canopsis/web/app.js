@@ -6,6 +6,7 @@ import { enter, me } from "./base/me.js";
 import { applyTheme } from "./base/prefs.js";
 import { useStore } from "./base/store.js";
 import { loadLanguage } from "./base/text.js";
+import { guardAgainstDoubleClicks } from "./ui/double_click.js";
 import { Login } from "./ui/login.js";
 import { Shell } from "./shell.js";
 
@@ -14,6 +15,7 @@ const { hasSession } = document.documentElement.dataset;
 const App = () => (useStore(me) ? html`<${Shell} />` : html`<${Login} />`);
 
 applyTheme();
+guardAgainstDoubleClicks();
 await loadLanguage();
 session.lost = () => me.set(null);
 writes.review = async (request) => {

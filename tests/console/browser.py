@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import Browser, ConsoleMessage, Locator, Page, expect
+from playwright.sync_api import Browser, ConsoleMessage, Locator, Page, Route, expect
 
 from tests.console.console_site import ConsoleSite
 from tests.support.checkout import ROOT
@@ -106,6 +106,19 @@ class Visitor:
         actions = self.page.locator(".drawer").get_by_role("group", name="Actions")
         actions.get_by_text("More", exact=True).click()
         actions.get_by_role("button", name=name, exact=True).click()
+
+    def lose_next_response(self, url: str):
+        """Let the next write to a URL reach the server, and answer it as a proxy that has given up waiting."""
+
+        def forward(route: Route):
+            if route.request.method == "GET":
+                route.fallback()
+                return
+            route.fetch()
+            route.fulfill(status=503, body="")
+            self.page.unroute(url)
+
+        self.page.route(url, forward)
 
     def status_message(self, text: str) -> Locator:
         """Return the message that confirms an action."""

@@ -1,4 +1,5 @@
 /** Calls of the API. The session is a cookie. */
+import { writeOnce } from "./writes.js";
 
 /** What went wrong with a call, as the API tells it (RFC 9457). `status` is 0 where nobody answered. */
 export class Problem extends Error {
@@ -87,12 +88,31 @@ function parsed(text) {
 
 /**
  * Sends a call and returns its answer; a body that is no file goes as JSON. Throws Problem.
- * @param {string} method @param {string} path
- * @param {{query?: Query, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} options
+ * @param {string} method @param {string} path @param {CallOptions & {keyField?: string}} options
+ *   `keyField` names a field of the body that also gets the `Idempotency-Key`
  * @returns {Promise<Answer>}
  */
-export async function call(method, path, { query, body, headers = {}, signal } = {}) {
+export async function call(method, path, { keyField, ...options } = {}) {
+  const { query, body, headers, signal } = options;
   if (method !== "GET") await writes.review({ method, path, body });
+  const isGuarded = method !== "GET" && !signal && !(body instanceof Blob) && !path.endsWith("/login");
+  if (!isGuarded) return request(method, path, options);
+  return writeOnce(path, JSON.stringify([method, query, body, headers]), async ({ key, isRetry }) => {
+    const keyed = { query, body: keyField ? Object.assign({ [keyField]: key }, body) : body, headers: { ...headers, "Idempotency-Key": key } };
+    try {
+      return await request(method, path, keyed);
+    } catch (error) {
+      const isDeletedAlready = method === "DELETE" && isRetry && error instanceof Problem && error.status === 404;
+      if (isDeletedAlready) return { data: [], total: 0, etag: "" };
+      throw error;
+    }
+  });
+}
+
+/** @typedef {{query?: Query, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} CallOptions */
+
+/** @param {string} method @param {string} path @param {CallOptions} options @returns {Promise<Answer>} */
+async function request(method, path, { query, body, headers = {}, signal }) {
   /** @type {Record<string, string>} */
   const sent = { Accept: "application/json", "X-Requested-With": "console", ...headers };
   if (body !== undefined) sent["Content-Type"] ??= "application/json";

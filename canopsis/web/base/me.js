@@ -2,6 +2,7 @@
 import { getOne, post } from "./api.js";
 import { loadDocument } from "./document.js";
 import { Store } from "./store.js";
+import { clearTab } from "./tab_storage.js";
 
 /** @typedef {{name: string, roles: string[], rights: string[], bounded: string[], via: string}} Me */
 
@@ -26,6 +27,7 @@ export async function logIn(username, password) {
 /** @param {boolean} everywhere in every browser */
 export async function logOut(everywhere = false) {
   await post(`/api/v1/logout${everywhere ? "?everywhere=true" : ""}`);
+  clearTab();
   me.set(null);
 }
 
