@@ -4,12 +4,14 @@ import shutil
 import signal
 
 import pytest
+from aiosmtpd.controller import Controller
 from playwright.sync_api import sync_playwright
 
 from canopsis.cli.main import main
 from tests.console.browser import PLAIN, visiting
 from tests.console.console_site import SAMPLE_CHECKS, check, ordinary_day, running
-from tests.support.servers import HOST, eventually
+from tests.support.inbox import Inbox
+from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import key_of
 
 # A shell makes background jobs ignore SIGINT, and the commands under test would inherit that.
@@ -65,3 +67,12 @@ def canopsis(site, monkeypatch, capsys):
     (site.web.prefix / "etc/client.conf").write_text(client_conf)
     monkeypatch.setenv("CANOPSIS_PREFIX", str(site.web.prefix))
     return lambda *words: (main(words), "".join(capsys.readouterr()))
+
+
+@pytest.fixture(scope="module")
+def mail_server():
+    """The settings of a mail server that accepts everything."""
+    smtp = Controller(Inbox(), hostname=HOST, port=free_port())
+    smtp.start()
+    yield {"host": HOST, "port": smtp.port, "security": "none", "sender": "canopsis@example.org"}
+    smtp.stop()

@@ -37,7 +37,7 @@ export function Details({ id, at, changed }) {
     ${!page && html`<${NotLoaded} error=${error} />`}
     ${
       page &&
-      html`<${Buttons} service=${service} etag=${page.etag} changed=${changed} />
+      html`<${Buttons} service=${service} changed=${changed} />
       <${Tree} service=${service} at=${at} />
       <${Moment} at=${at} />
       <${ThisMonth} id=${id} />
@@ -48,8 +48,8 @@ export function Details({ id, at, changed }) {
   </aside>`;
 }
 
-/** @param {{service: Service, etag: string, changed: () => void}} props */
-function Buttons({ service, etag, changed }) {
+/** @param {{service: Service, changed: () => void}} props */
+function Buttons({ service, changed }) {
   const remove = () =>
     askToDelete(BUSINESS_SERVICES, service, async () => {
       await call("DELETE", pathOf(service.id));
@@ -58,7 +58,7 @@ function Buttons({ service, etag, changed }) {
     }).catch(complain);
   const maintain = () => plan(dayNamed(), changed, { business_services: [service.id], with_members: true }).catch(complain);
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${mayEdit() && html`<button onClick=${() => askForChange(service, etag, changed).catch(complain)}>${t("Edit")}</button>`}
+    ${mayEdit() && html`<button onClick=${() => askForChange(service, changed).catch(complain)}>${t("Edit")}</button>`}
     ${mayPlan() && html`<button onClick=${maintain}>${t("Maintenance")}</button>`}
     ${mayEdit() && may(operation("DELETE", ONE)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
   </div>`;

@@ -7,6 +7,7 @@ import { optionalItems } from "../base/loading.js";
 import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { HolidaysInput } from "../forms/holidays.js";
 import { entityFields } from "../lists/rules.js";
 import { MORE_OPTIONS } from "../lists/schemas.js";
@@ -214,15 +215,16 @@ export async function askForNew(done) {
   ask(t("New business service"), await formSchema(others, true), save, { button: t("Save"), effect });
 }
 
-/** @param {Values} service @param {string} etag @param {() => void} done */
-export async function askForChange(service, etag, done) {
+/** @param {Values} service @param {() => void} done */
+export async function askForChange(service, done) {
+  const edited = new EditedItem(pathOf(service.id), service, toForm);
   const others = (await optionalItems(BUSINESS_SERVICES)).filter((each) => each.id !== service.id);
   const save = async (/** @type {Values} */ given) => {
-    const store = (/** @type {Values} */ body) => call("PUT", pathOf(service.id), { body, headers: { "If-Match": etag } });
+    const store = (/** @type {Values} */ body) => edited.save(body);
     await saveWithGroups({ ...fromForm(given), id: service.id }, others, store);
     done();
   };
   const effect = (/** @type {Values} */ given) => previewOf({ ...fromForm(given), id: service.id });
-  const options = { value: toForm(service), button: t("Save"), effect };
+  const options = { edited, button: t("Save"), effect };
   ask(`${t("Edit")}: ${service.name || service.id}`, await formSchema(others, false), save, options);
 }

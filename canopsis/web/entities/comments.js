@@ -7,6 +7,7 @@ import { DETAILS_REFRESH_MS, usePage } from "../base/loading.js";
 import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { confirm } from "../forms/ask.js";
+import { useUnsavedText } from "../forms/unsaved.js";
 import { Moment } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
 import { ONE } from "./facts.js";
@@ -20,7 +21,7 @@ export function Comments({ id }) {
   const place = placeOf(PATH, id);
   const [limit, setLimit] = useState(FEW);
   const { page, reload: read } = usePage(place, { limit }, DETAILS_REFRESH_MS, PATH);
-  const [message, setMessage] = useState("");
+  const [message, setMessage] = useUnsavedText(place);
   const mayWrite = may(operation("POST", PATH));
   const add = (/** @type {Event} */ event) => {
     event.preventDefault();

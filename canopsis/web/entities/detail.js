@@ -38,8 +38,8 @@ export function Detail({ id, done }) {
   </aside>`;
 }
 
-/** @param {{entity: Entity, etag: string, after: () => void, done: () => void}} props */
-function Buttons({ entity, etag, after, done }) {
+/** @param {{entity: Entity, after: () => void, done: () => void}} props */
+function Buttons({ entity, after, done }) {
   const place = placeOf(ONE, entity._id);
   const name = nameOf(entity._id);
   const isHost = entity.type === "component";
@@ -55,7 +55,7 @@ function Buttons({ entity, etag, after, done }) {
     done();
   });
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${may(operation("PATCH", ONE)) && html`<button onClick=${() => edit(entity, etag, after)}>${t("Edit")}</button>
+    ${may(operation("PATCH", ONE)) && html`<button onClick=${() => edit(entity, after)}>${t("Edit")}</button>
       ${entity.enabled === false ? html`<button onClick=${() => enable(true).catch(complain)}>${t("Enable")}</button>` : html`<button onClick=${disable}>${t("Disable")}</button>`}`}
     ${mayPlan() && html`<button onClick=${() => maintain([{ entity_id: entity._id, component: isHost ? entity.name : entity.component }], isHost).catch(complain)}>${t("Maintenance")}</button>`}
     ${isHost && may(operation("GET", WHAT_IF)) && html`<button onClick=${() => askWhatIf(entity.name)}>${t("What if it fails?")}</button>`}

@@ -59,5 +59,5 @@ function Tools({ rows, done }) {
       <a download href=${address("/api/v1/entity-exports/csv", { ...filter, separator })}>${t("CSV for a spreadsheet")}</a>
       <a download href=${address("/api/v1/entity-exports/json", filter)}>JSON</a><//>
     ${may(operation("POST", IMPORTS)) && html`<button onClick=${() => begin(done)}>${t("Import")}</button>`}
-    ${may(operation("POST", PATH)) && html`<button class="main" onClick=${() => edit(null, "", done)}>${t("New")}</button>`}`;
+    ${may(operation("POST", PATH)) && html`<button class="main" onClick=${() => edit(null, done)}>${t("New")}</button>`}`;
 }

@@ -1,5 +1,7 @@
 /** Dialogs that ask with a form. */
 import { html } from "../base/html.js";
+import { route } from "../base/route.js";
+import { t } from "../base/text.js";
 import { open } from "../ui/dialog.js";
 import { Form } from "./form.js";
 import { fetchEffect, PagingEffect, runConfirmed } from "./paging_effect.js";
@@ -11,10 +13,38 @@ import { fetchEffect, PagingEffect, runConfirmed } from "./paging_effect.js";
  * @param {((given: Record<string, any>) => Promise<unknown>) | null} act
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
  *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>,
- *   request?: (given: Record<string, any>) => any}} [options] those of a form
+ *   request?: (given: Record<string, any>) => any,
+ *   edited?: import("./edited_item.js").EditedItem, subject?: string}} [options] those of a form;
+ *   `subject` identifies what it is about, if the title and the open item do not
  */
-export const ask = (title, schema, act, options = {}) =>
-  open(title, (done) => html`<${Form} schema=${schema} act=${act} done=${done} ...${options} />`);
+export function ask(title, schema, act, { subject, ...options } = {}) {
+  const formKey = formKeyOf(title, subject ?? options.edited?.path);
+  open(title, (done) => html`<${Form} schema=${schema} act=${act} done=${done} formKey=${formKey} ...${options} />`);
+}
+
+/**
+ * Returns the key under which a form's unsaved changes are kept. They must never be restored for another item.
+ * @param {string} title @param {string} [subject]
+ */
+export const formKeyOf = (title, subject = `${route.value.screen} ${route.value.item}`) => `${title} ${subject}`;
+
+/**
+ * Asks what an action is to apply to.
+ * @param {string} title @param {string} question @param {{label: string, run: () => unknown}[]} choices
+ */
+export function choose(title, question, choices) {
+  open(title, (close) => {
+    const button = (/** @type {(typeof choices)[number]} */ { label, run }) => {
+      const pick = () => {
+        close();
+        run();
+      };
+      return html`<button onClick=${pick}>${label}</button>`;
+    };
+    return html`<div><p>${question}</p><div class="actions">${choices.map(button)}</div>
+      <footer><button class="quiet" onClick=${close}>${t("Cancel")}</button></footer></div>`;
+  });
+}
 
 /**
  * Asks whether something is to be done that cannot be taken back.

@@ -136,7 +136,8 @@ export function valuesOf(schema, drafts, path = "") {
     const field = `${path}${each["x-name"] ?? name}`;
     const draft = /** @type {Draft} */ (drafts[name]);
     const given = draft.stored && draft.stored.zone === drafts.timezone?.given ? draft.stored.value : valueOf(each, draft, field);
-    const isEmpty = given === undefined || (draft.emptyIsSent && value.same(given, []));
+    const isBlank = draft.kind === "text" && !each.writeOnly && !draft.given.trim();
+    const isEmpty = given === undefined || isBlank || (draft.emptyIsSent && value.same(given, []));
     if (isEmpty && schema.required?.includes(name)) throw new Problem(0, { field, missing: true, detail: t("This field is required.") });
     return [each["x-name"] ?? name, given];
   });

@@ -16,15 +16,15 @@ import { Days, Repeat } from "./schedule.js";
 const GROUPS = ["chips", "ticks", "conditions", "list", "part", "days"];
 
 /**
- * @param {{schema: Schema, drafts: Drafts, change: (drafts: Drafts) => void, wrong: Wrong | null, first?: boolean}} props
- *   the `first` field is ready to be typed in
+ * @param {{schema: Schema, drafts: Drafts, change: (drafts: Drafts) => void, wrong: Wrong | null, first?: boolean, generation?: number}} props
+ *   the `first` field is ready to be typed in; a new `generation` resets the state that controls keep themselves
  */
-export function Fields({ schema, drafts, change, wrong, first = false }) {
+export function Fields({ schema, drafts, change, wrong, first = false, generation = 0 }) {
   const asked = askedOf(schema, drafts);
   const owner = wrong && ownerOf(schema, drafts, wrong.field);
   const field = (/** @type {[string, Schema]} */ [name, each], place = -1) => {
     const shown = each["x-name"] ?? name;
-    return html`<${Field} key=${name} name=${shown} schema=${each} draft=${drafts[name]} beside=${drafts} first=${first && place === 0}
+    return html`<${Field} key=${`${name} ${generation}`} name=${shown} schema=${each} draft=${drafts[name]} beside=${drafts} first=${first && place === 0}
       required=${schema.required?.includes(name) ?? false} wrong=${wrong && owner && owner.name === shown ? { ...wrong, field: owner.rest } : null}
       change=${(/** @type {Draft} */ draft) => change({ ...drafts, [name]: draft })} />`;
   };

@@ -2,7 +2,8 @@
 import { Problem } from "../base/api.js";
 import { html, useEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
-import { draftsOf, fieldsOf, valuesOf } from "./draft.js";
+import { fieldsOf, valuesOf } from "./draft.js";
+import { EditingNotice, useEditing } from "./editing.js";
 import { Fields, ownerOf } from "./fields.js";
 import { LivePagingEffect } from "./paging_effect.js";
 import { yamlIsThere } from "./source.js";
@@ -16,16 +17,24 @@ const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: ((given: Values) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
+ *   edited?: import("./edited_item.js").EditedItem, formKey?: string,
  *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>,
  *   request?: (given: Values) => any}} props
  *   `request` returns the method, path and body that `act` would send, so that the form can show the effect on paging;
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
  *   on request; `effect` does both, and what it returns always stands beside the fields. Without `act`, the form only shows the effect.
+ *   `edited` takes the place of `value` for a stored item. Unsaved changes are kept under `formKey`.
  */
-export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect: ownEffect, request }) {
+export function Form({ schema, act, done, value = {}, edited, formKey = "", button = t("Confirm"), check, preview, effect: ownEffect, request }) {
   /** @type {typeof ownEffect} */
   const effect = ownEffect ?? schema["x-effect"];
-  const [drafts, setDrafts] = useState(() => draftsOf(schema, value));
+  const editing = useEditing({ schema, values: edited?.formValues ?? value, formKey: act ? formKey : "", isStoredItem: Boolean(edited) });
+  const { drafts, setDrafts } = editing;
+  /** The user may go on typing while the form is being saved. */
+  const latestEditing = useRef(editing);
+  latestEditing.current = editing;
+  /** `busy` disables the button only with the next rendering. */
+  const isSubmitting = useRef(false);
   const [problem, setProblem] = useState(/** @type {Problem | null} */ (null));
   const [busy, setBusy] = useState(false);
   const [seen, setSeen] = useState(/** @type {any} */ (null));
@@ -39,6 +48,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   useEffect(() => {
     if (sent.current === drafts) box.current.querySelector("[role=alert]")?.scrollIntoView({ block: "center" });
   }, [problem]);
+  useEffect(() => box.current.querySelector(".form-summary[role=alert]")?.scrollIntoView({ block: "center" }), [editing.base]);
 
   /** @param {Problem} found */
   const isAwaited = ({ field, facts }) => {
@@ -80,20 +90,42 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   };
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (!act) return;
+    if (!act || isSubmitting.current) return;
     sent.current = drafts;
+    isSubmitting.current = true;
     setBusy(true);
-    const good = await attempted(act);
-    setBusy(false);
-    if (good) done();
+    let isSaved = false;
+    try {
+      await attempted(async (given) => (isSaved = await saveOrMerge(() => act(given))));
+    } finally {
+      isSubmitting.current = false;
+      setBusy(false);
+    }
+    if (isSaved) finish();
+  };
+  /** Returns false if the user must first check somebody else's changes. @param {() => Promise<unknown>} save */
+  const saveOrMerge = async (save) => {
+    try {
+      await save();
+    } catch (error) {
+      if (!edited || !(error instanceof Problem) || error.status !== 412) throw error;
+      await edited.reload();
+      if (latestEditing.current.merge(edited.formValues)) return false;
+      await save();
+    }
+    return true;
+  };
+  const finish = () => {
+    editing.forget();
+    done();
   };
   const wrong = problem && { field: problem.field, message: problem.message.replace(OWNER, "$1") };
   const summary = summaryOf(schema, drafts);
   return html`<form ref=${box} onSubmit=${submit} novalidate>
-    <div>${summary && html`<div class="form-summary">${summary}</div>`}<${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
+    <div><${EditingNotice} schema=${schema} editing=${editing} />${summary && html`<div class="form-summary">${summary}</div>`}<${Fields} generation=${editing.generation} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
     ${effect ? html`<section class="effect" tabindex="0" aria-label=${t("Preview")} aria-live="polite">${seen}</section>` : seen && html`<div ref=${result}>${seen}</div>`}
     ${request && html`<${LivePagingEffect} drafts=${drafts} buildRequest=${() => yamlIsThere().then(() => request(valuesOf(schema, drafts)))} />`}
-    <footer><button type="button" class="quiet" onClick=${done}>${act ? t("Cancel") : t("Close")}</button>
+    <footer><button type="button" class="quiet" onClick=${finish}>${act ? t("Cancel") : t("Close")}</button>
       ${preview && html`<button type="button" onClick=${() => attempted(async (given) => setSeen(await preview(given)))}>${t("Try")}</button>`}
       ${act && html`<button class="main" disabled=${busy}>${button}</button>`}</footer>
   </form>`;

@@ -1,5 +1,5 @@
 /** The site-wide settings of notifications: the address in links, the fallback recipients and the heartbeat URL. */
-import { call, get, publicAddress } from "../base/api.js";
+import { get, publicAddress } from "../base/api.js";
 import { recipientsInWords, useDirectory } from "../base/directory.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html } from "../base/html.js";
@@ -7,6 +7,7 @@ import { usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { runTest } from "./connection_test.js";
@@ -28,7 +29,7 @@ export async function askForSettings(title, done) {
   const path = placeOf(itemPath, ID);
   const request = (/** @type {Settings} */ values) => ({ method: "PUT", path, body: { description: settings.description, ...values } });
   const save = async (/** @type {Settings} */ values) => {
-    await call("PUT", path, { body: request(values).body });
+    await edited.save({ description: edited.data.description, ...values });
     say({ text: t("Settings saved") });
     if (values.heartbeat_url && values.heartbeat_url !== settings.heartbeat_url) runTest(SETTINGS, ID);
     done();
@@ -48,12 +49,12 @@ export async function askForSettings(title, done) {
     heartbeat_url: { ...fields.heartbeat_url, title: "Heartbeat URL" },
     push_services: { ...fields.push_services, title: "Push services" },
   };
-  const isNew = !Object.keys(settings).length;
-  const value = isNew && !LOOPBACK.test(ownAddress) ? { console_url: ownAddress } : settings;
+  const proposed = LOOPBACK.test(ownAddress) ? {} : { console_url: ownAddress };
+  const edited = new EditedItem(placeOf(itemPath, ID), settings, (stored) => (Object.keys(stored).length ? stored : proposed));
   const warning = (/** @type {Settings} */ { console_url }) =>
     LOOPBACK.test(console_url || ownAddress) &&
     t("Links to 127.0.0.1 or localhost do not open on a phone. Enter the address that other people use for this console.");
-  ask(title, { properties, "x-summary": warning }, save, { value, button: t("Save"), request });
+  ask(title, { properties, "x-summary": warning }, save, { edited, button: t("Save"), request });
 }
 
 /** @param {{screen: import("../base/route.js").Screen}} props */

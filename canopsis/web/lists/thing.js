@@ -8,6 +8,7 @@ import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { reportWarnings, RuleWarnings } from "../rules/warnings.js";
 import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
@@ -49,17 +50,17 @@ export function Thing({ path, id, row, heading, about, omit = [], cells = {}, ha
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
     ${item?.pattern && html`<${RuleWarnings} rule=${item} />`}
     ${item && about && html`<${about} item=${item} />`}
-    ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${page?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
+    ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
     ${item && html`<${Facts} item=${whole(schema, item)} schema=${schema} omit=${[...omit, ...unchanged, ...(item.pattern || item.connected_tools ? ["warnings"] : [])]} cells=${cells} />`}
   </aside>`;
 }
 
-/** @param {{path: string, one: string, id: string, item: Item, etag: string, after: (text: string) => void, done: () => void, hasOwnActions: boolean}} props */
-function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
+/** @param {{path: string, one: string, id: string, item: Item, after: (text: string) => void, done: () => void, hasOwnActions: boolean}} props */
+function Buttons({ path, one, id, item, after, done, hasOwnActions }) {
   const put = operation("PUT", one);
   const place = placeOf(one, id);
-  const save = async (/** @type {Item} */ { sendsTest, ...given }) => {
-    const { data } = await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
+  const save = async (/** @type {EditedItem} */ edited, /** @type {Item} */ { sendsTest, ...given }) => {
+    const { data } = await edited.save(given);
     const saved = t("{id} saved", { id: labelOf(data[0], id) });
     after(saved);
     if (data[0].connected_tools && data[0].warnings?.length) say({ text: saved, details: data[0].warnings, bad: true });
@@ -68,8 +69,9 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   };
   const edit = async () => {
     const { id: _, ...properties } = put?.body?.properties ?? {};
+    const edited = new EditedItem(place, item);
     const request = (/** @type {Item} */ { sendsTest: _, ...body }) => ({ method: "PUT", path: place, body });
-    ask(`${t("Edit")}: ${labelOf(item, id)}`, withTestChoice(await formOf(path, { ...put?.body, properties })), save, { value: item, button: t("Save"), request: affectsPaging("PUT", place) ? request : undefined, ...trying(path, id) });
+    ask(`${t("Edit")}: ${labelOf(item, id)}`, withTestChoice(await formOf(path, { ...put?.body, properties })), (given) => save(edited, given), { edited, button: t("Save"), request: affectsPaging("PUT", place) ? request : undefined, ...trying(path, id) });
   };
   const removeNow = async () => {
     await call("DELETE", place);

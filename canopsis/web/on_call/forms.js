@@ -6,6 +6,7 @@ import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { ask, confirmDeletion } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { askToDelete } from "../lists/removal.js";
 import { say } from "../ui/toast.js";
 import { rotaFields, saveRota, toForm } from "./rota_form.js";
@@ -32,17 +33,17 @@ export function makeRota(done) {
 
 /** @param {string} id @param {() => void} done */
 export async function editRota(id, done) {
-  const { data, etag } = await get(placeOf(ROTA, id));
+  const edited = new EditedItem(placeOf(ROTA, id), (await get(placeOf(ROTA, id))).data[0], toForm);
   const save = async (/** @type {Record<string, any>} */ given) => {
-    await saveRota(given, data[0].timezone ?? "UTC", (body) => call("PUT", placeOf(ROTA, id), { body, headers: { "If-Match": etag } }));
+    await saveRota(given, edited.data.timezone ?? "UTC", (body) => edited.save(body));
     loadDirectory();
     say({ text: t("{id} saved", { id: given.name || id }) });
     done();
   };
   const request = (/** @type {Record<string, any>} */ given) =>
-    saveRota(given, data[0].timezone ?? "UTC", async (body) => ({ method: "PUT", path: placeOf(ROTA, id), body }));
+    saveRota(given, edited.data.timezone ?? "UTC", async (body) => ({ method: "PUT", path: placeOf(ROTA, id), body }));
   const { id: _, ...properties } = fields();
-  ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { value: toForm(data[0]), button: t("Save"), request });
+  ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { edited, button: t("Save"), request });
 }
 
 /** @param {string} id @param {() => void} done */

@@ -8,6 +8,7 @@ import { change } from "../base/route.js";
 import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
 import { ask, confirmDeletion } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { formOf } from "../lists/rules.js";
 import { askWithLogins, makePassword } from "../setup/logins.js";
 import { say } from "../ui/toast.js";
@@ -54,8 +55,9 @@ export function askForNewPerson(done) {
     roles: { ...rolesField(), "x-with": "withLogin" },
   };
   const properties = { ...profileFields(), ...(may(operation("POST", "/api/v1/users")) && login) };
+  // A retry must send the same password, because the first attempt may have set it.
+  const password = makePassword();
   askWithLogins(t("Add a person"), { properties, required: ["name"] }, async ({ withLogin, roles = [], ...profile }) => {
-    const password = makePassword();
     const [person] = (await post(PEOPLE, { ...profile, ...(withLogin && { login: { roles, password } }) })).data;
     if (person.was_listed) say({ text: t("{name} was already in the list.", { name: nameOf(person) }) });
     else if (withLogin && !person.login) say({ text: t("No login was created, because this person may already have one."), stays: true });
@@ -88,16 +90,16 @@ export function askToEdit(person, saved) {
  */
 export async function askForPaging(person, saved) {
   const path = placeOf(CONTACT, person.contact);
-  const { data, etag } = await get(path);
+  const edited = new EditedItem(path, (await get(path)).data[0]);
   const body = operation("PUT", CONTACT)?.body ?? {};
   const { id: _, ...properties } = body.properties;
   const request = (/** @type {Item} */ given) => ({ method: "PUT", path, body: { user: "", ...given } });
   const save = async (/** @type {Item} */ given) => {
-    await call("PUT", path, { body: request(given).body, headers: { "If-Match": etag } });
+    await edited.save(request(given).body);
     saved();
   };
   ask(`${t("Edit")}: ${nameOf(person)}`, await formOf(CONTACTS, { ...body, properties }), save, {
-    value: data[0],
+    edited,
     button: t("Save"),
     request,
   });
@@ -106,8 +108,8 @@ export async function askForPaging(person, saved) {
 /** @param {Item} person @param {(person: Item) => void} saved */
 export function askForLogin(person, saved) {
   const properties = { id: { ...component("LoginChange").properties.id, title: "Login" }, roles: rolesField() };
+  const password = makePassword();
   askWithLogins(t("Give {name} a login", { name: nameOf(person) }), { properties }, async ({ id, roles = [] }) => {
-    const password = makePassword();
     const changed = await patchPerson(person, { login: { id, roles, password } });
     saved(changed);
     return loginsOf(changed, password);

@@ -1,5 +1,5 @@
 /** The report of a period, with its filters, downloads and settings. */
-import { address, call, get } from "../base/api.js";
+import { address, get } from "../base/api.js";
 import { displayName } from "../base/directory.js";
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";
@@ -10,6 +10,7 @@ import { useStore } from "../base/store.js";
 import { language, t } from "../base/text.js";
 import { localTime, zones } from "../base/zones.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { DAY_MS, recentPeriods, thisWeek } from "../ui/periods.js";
 import { NotLoaded } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
@@ -105,12 +106,13 @@ function SubjectChoice({ query, subjects }) {
 
 /** @param {() => void} changed */
 async function editSettings(changed) {
-  const { description, timezone = "UTC", site_info: siteInfo = "site" } = (await get(SETTINGS)).data[0] ?? {};
+  const stored = (await get(SETTINGS)).data[0] ?? {};
+  const edited = new EditedItem(`${SETTINGS}/default`, stored, (settings) => ({ timezone: "UTC", site_info: "site", ...settings }));
   const fields = operation("PUT", `${SETTINGS}/{rule_id}`)?.body?.properties ?? {};
   const properties = {
     timezone: { ...fields.timezone, enum: zones(), format: "x-zone" },
     site_info: { ...fields.site_info, title: "Info that names the site" },
   };
-  const save = (/** @type {Query} */ values) => call("PUT", `${SETTINGS}/default`, { body: { description, ...values } }).then(changed);
-  ask(t("Settings"), { properties }, save, { value: { timezone, site_info: siteInfo }, button: t("Save") });
+  const save = (/** @type {Query} */ values) => edited.save({ description: edited.data.description, ...values }).then(changed);
+  ask(t("Settings"), { properties }, save, { edited, button: t("Save") });
 }

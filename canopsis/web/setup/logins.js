@@ -1,6 +1,7 @@
 /** Makes the passwords of new logins, and shows them once. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
+import { formKeyOf } from "../forms/ask.js";
 import { Form } from "../forms/form.js";
 import { open } from "../ui/dialog.js";
 
@@ -24,9 +25,10 @@ export function askWithLogins(title, schema, act, options = {}) {
   const save = async (/** @type {Record<string, any>} */ given) => {
     created = await act(given);
   };
+  const formKey = formKeyOf(title, "");
   open(title, (close) => {
     const done = () => (created.length ? showLogins(created) : close());
-    return html`<${Form} schema=${schema} act=${save} done=${done} value=${options.value} button=${t("Save")} />`;
+    return html`<${Form} schema=${schema} act=${save} done=${done} value=${options.value} formKey=${formKey} button=${t("Save")} />`;
   });
 }
 

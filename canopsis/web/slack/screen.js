@@ -1,5 +1,5 @@
 /** Sets up the Slack app: its manifest, its tokens, its channels and the linked accounts. */
-import { call, post } from "../base/api.js";
+import { post } from "../base/api.js";
 import { operation, pathOfOne } from "../base/document.js";
 import { html, useState } from "../base/html.js";
 import { usePage } from "../base/loading.js";
@@ -7,6 +7,7 @@ import { may } from "../base/me.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { testSavedItem } from "../lists/connection_test.js";
 import { Copied } from "../ui/copy.js";
 import { Loading } from "../ui/placeholder.js";
@@ -77,13 +78,14 @@ function TokensStep({ settings, reload }) {
     await post(`${SETTINGS}/default/check`).then(({ data }) => setChecks(data[0]), complain);
     setTesting(false);
   };
+  const edited = new EditedItem(`${SETTINGS}/default`, settings ?? {});
   const save = async (/** @type {Item} */ values) => {
-    await call("PUT", `${SETTINGS}/default`, { body: { description: settings?.description, ca_file: settings?.ca_file, ...values } });
+    await edited.save({ description: edited.data.description, ca_file: edited.data.ca_file, ...values });
     reload();
     test();
   };
   const edit = () =>
-    ask(t("Enter the tokens"), { properties, required: ["bot_token", "app_token"] }, save, { value: settings, button: t("Save and test") });
+    ask(t("Enter the tokens"), { properties, required: ["bot_token", "app_token"] }, save, { edited, button: t("Save and test") });
   const result = (/** @type {[string, Item]} */ [token, { works, error }]) =>
     html`<p class=${works ? "" : "error"}><b>${works ? "✓" : "✕"} ${t(properties[token].title)}</b> · ${works ? t("The connection works.") : error}</p>`;
   const buttons = html`<div class="actions">${settings && html`<button disabled=${isTesting} onClick=${test}>${t("Test")}</button>`}

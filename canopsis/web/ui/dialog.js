@@ -1,9 +1,10 @@
 /** Modal dialogs. */
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../base/html.js";
+import { me } from "../base/me.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 
-/** @typedef {{title: string, body: (close: () => void) => any}} Asked */
+/** @typedef {{title: string, body: (close: () => void) => any, user?: string}} Asked */
 
 /** @type {Store<Asked | null>} */
 const asked = new Store(/** @type {Asked | null} */ (null));
@@ -12,12 +13,13 @@ const asked = new Store(/** @type {Asked | null} */ (null));
  * Opens a dialog.
  * @param {string} title @param {(close: () => void) => any} body
  */
-export const open = (title, body) => asked.set({ title, body });
+export const open = (title, body) => asked.set({ title, body, user: me.value?.name });
 const close = () => asked.set(null);
 
 export function Dialog() {
   const what = useStore(asked);
-  return what && html`<${Opened} key=${what.title} ...${what} />`;
+  // A dialog reopens after its session has expired, but not for another user.
+  return what && what.user === me.value?.name && html`<${Opened} key=${what.title} ...${what} />`;
 }
 
 /** @param {Asked} props */
