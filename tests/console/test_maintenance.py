@@ -68,6 +68,7 @@ def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     admin.take_picture("window-details")
     assert admin.accessibility_violations() == []
     page.get_by_role("button", name="Edit").click()
+    dialog.get_by_role("button", name="All occurrences").click()
     dialog.get_by_role("button", name="Skip days").click()
     dialog.get_by_label("Skipped day").fill("2041-03-23")
     dialog.get_by_role("button", name="Save").click()
@@ -209,3 +210,41 @@ def test_a_window_condition_accepts_an_info_column_name_and_the_preview_uses_its
         re.compile(r"America/New_York.*23 Mar 2041, 22:00.*Europe/Paris: .*24 Mar 2041, 03:00")
     )
     site.web.call("DELETE", "/api/v1/entities/component:in-brest")
+
+
+def test_one_occurrence_or_all_later_ones_are_changed_without_the_earlier_ones(admin, site):
+    weekly = window("w", "2041-03-05T09:00", "2041-03-05T10:00", rrule="FREQ=WEEKLY", reason="Patches")
+    assert site.web.post(WINDOWS, weekly).status == 201
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open(MARCH)
+
+    def start(action, date, extent):
+        day(page, date).locator(".period").click()
+        expect(page.locator(".drawer header")).to_contain_text(f"{int(date[-2:])} Mar 2041")
+        page.get_by_role("button", name=action).click()
+        admin.take_picture("window-extent")
+        dialog.get_by_role("button", name=extent).click()
+
+    for date, extent, stop in (("2041-03-12", "This occurrence", "11:00"), ("2041-03-19", "This and later", "12:00")):
+        start("Edit", date, extent)
+        expect(dialog.get_by_label("Start")).to_have_value(f"{date}T09:00")
+        dialog.get_by_label("Stop").fill(f"{date}T{stop}")
+        dialog.get_by_role("button", name="Save").click()
+        expect(day(page, date)).to_contain_text(stop)
+    expect(page.locator(".period")).to_contain_text(["10:00", "11:00", "12:00", "12:00"])
+
+    start("Delete", "2041-03-19", "This occurrence")
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.locator(".period")).to_contain_text(["10:00", "11:00", "12:00"])
+    expect(day(page, "2041-03-19").locator(".period")).to_have_count(0)
+
+
+def test_the_form_warns_before_it_ends_the_running_period(admin, site):
+    assert site.web.post(WINDOWS, window("w", "2025-01-01T09:00", "2041-03-05T10:00")).status == 201
+    dialog = admin.page.get_by_role("dialog")
+    admin.open(f"{MARCH}&item=w")
+    admin.page.get_by_role("button", name="Edit").click()
+    expect(dialog.get_by_label("Preview")).to_contain_text("Next periods")
+    expect(dialog).not_to_contain_text("This ends the period")
+    dialog.get_by_label("Start").fill("2041-03-05T09:00")
+    expect(dialog).to_contain_text("This ends the period that is in progress")

@@ -49,6 +49,10 @@ class CommentBody(ActionBody, forbid_unknown_fields=True, kw_only=True):
 
     message: Annotated[str, text("The comment.")]
 
+    def __post_init__(self) -> None:
+        if not self.message.strip():
+            raise InputError.missing("message", self.message, "the text of the comment")
+
 
 class AcceptedAction(msgspec.Struct):
     """Confirms that the event for an alarm action was queued."""

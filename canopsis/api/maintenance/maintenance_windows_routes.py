@@ -13,7 +13,7 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.etags import respond_with_etag
 from canopsis.api.http.paging import After, take_page
 from canopsis.api.http.responses import CALENDAR, page_of
-from canopsis.api.maintenance import calendars, windows
+from canopsis.api.maintenance import calendars, series, windows
 from canopsis.api.maintenance.preview import WindowPreview, preview
 from canopsis.api.maintenance.windows import SERVICE, WINDOWS
 from canopsis.api.rules.crud import MAX_RULE_BYTES
@@ -95,6 +95,8 @@ resource.post(
 def comment(call: Call) -> Response:
     """Add a comment to a maintenance window. At the limit, the oldest comment is dropped."""
     window = WINDOWS.thing.find(call)
+    if not call.body.message.strip():
+        raise InputError.missing("message", call.body.message, "the text of the comment")
     comments = [*window.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
     return respond_with_etag(
         request, windows.save(call, without_metadata(window) | {"comments": comments[-MAX_COMMENTS:]}, window["rev"])
@@ -109,6 +111,20 @@ def comment(call: Call) -> Response:
 )
 def end(call: Call) -> Response:
     return respond_with_etag(request, windows.end(call, WINDOWS.thing.find(call)))
+
+
+resource.post(
+    f"{_WINDOW_PATH}/split",
+    "Replace or delete one period of a repeating maintenance window, or that period and all later ones.",
+    body=body_of(series.WindowSplit, limit=MAX_RULE_BYTES),
+    answers={
+        200: "`data` has the replacement, and then what is left of the series.",
+        404: WINDOWS.thing.none,
+        409: "Another request changed it at the same time: retry.",
+        412: "The `If-Match` condition failed; nothing is written.",
+    },
+    **_UPDATE_OPTIONS,
+)(series.split)
 
 
 @resource.get(

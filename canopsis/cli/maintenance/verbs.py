@@ -24,7 +24,7 @@ from canopsis.cli.common import (
 )
 from canopsis.cli.display_names import DisplayNames
 from canopsis.cli.maintenance import planning, reports
-from canopsis.cli.maintenance.times import zone_named
+from canopsis.cli.maintenance.times import start_of, zone_named
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.core.rules.rule import SERVER_FIELDS
@@ -37,6 +37,7 @@ canopsis maintenance add --where 'infos.site:paris team:network' --until 06:00 -
 canopsis maintenance add db1/backup --type pause --reason 'until the new disk arrives'
 canopsis maintenance list
 canopsis maintenance end mw-k7qx-27ab
+canopsis maintenance skip mw-k7qx-27ab 'sunday 22:00'
 canopsis maintenance import changes.ics web1 web2
 canopsis maintenance export > maintenance.ics
 """
@@ -69,9 +70,11 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         help="which windows to list (default: current, the active and upcoming ones)",
     )
     parsers["list"].add_argument("--limit", type=int, default=100, help="maximum number (default: %(default)s)")
-    for name, number in (("show", 1), ("comment", 1), ("end", "+"), ("delete", "+")):
+    for name, number in (("show", 1), ("comment", 1), ("skip", 1), ("end", "+"), ("delete", "+")):
         parsers[name].add_argument("ids", nargs=number, metavar="ID")
     parsers["comment"].add_argument("message", nargs="+", metavar="TEXT")
+    parsers["skip"].add_argument("start", metavar="TIME", help="when the period begins, such as sunday 22:00")
+    parsers["skip"].add_argument("--and-later", action="store_true", help="also delete all later periods")
     parsers["export"].add_argument("id", nargs="?", metavar="ID", help="only this window")
     parsers["import"].add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
     add_encoding_option(parsers["import"])
@@ -85,8 +88,9 @@ def _add_common(name: str, verb: argparse.ArgumentParser) -> None:
     verb.set_defaults(run=_VERBS[name][0])
     if name in ("add", "import"):
         verb.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
-    if name in ("add", "preview", "list", "show", "import"):
+    if name in ("add", "preview", "list", "show", "skip", "import"):
         verb.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    if name in ("add", "preview", "list", "show", "import"):
         verb.add_argument("--json", action="store_true", help="print JSON")
 
 
@@ -141,6 +145,14 @@ def _show(api: Api, args: argparse.Namespace) -> int:
 
 def _end(api: Api, args: argparse.Namespace) -> int:
     return _each(args.ids, "ended", lambda path: api.call("POST", f"{path}/end"))
+
+
+def _skip(api: Api, args: argparse.Namespace) -> int:
+    zone = zone_named(args.zone)
+    start = start_of(args.start, "TIME", zone, time.time())
+    body = {"start": (start if start.tzinfo else start.replace(tzinfo=zone)).isoformat(), "with_later": args.and_later}
+    done = f"skips {start:%a %Y-%m-%d %H:%M}{' and all later periods' if args.and_later else ''}"
+    return _each(args.ids, done, lambda path: _post(api, f"{path}/split", body))
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
@@ -203,6 +215,7 @@ _VERBS: dict[str, tuple[Verb, str]] = {
     "list": (_list, "list the windows that have not ended"),
     "show": (_show, "show a window, its comments and what it covers now"),
     "end": (_end, "end the running period now; later periods stay"),
+    "skip": (_skip, "delete one period of a repeating window"),
     "delete": (_delete, "delete windows, with their past periods"),
     "comment": (_comment, "add a note to a window"),
     "import": (_import, "create or replace windows from an iCalendar file"),

@@ -89,7 +89,7 @@ def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
     stop = max(datetime.fromtimestamp(int(now), UTC), start + timedelta(milliseconds=1))
     if not window.get("rrule"):
         return [{**window, "stop": stop}]
-    skipped = [_local_start(window, period).isoformat() for period in running]
+    skipped = [local_start(window, period).isoformat() for period in running]
     return [
         {**window, "exceptions": [*window.get("exceptions", ()), *skipped]},
         without_recurrence(window)
@@ -97,7 +97,7 @@ def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
     ]
 
 
-def _local_start(window: Window, period: Period) -> datetime:
+def local_start(window: Window, period: Period) -> datetime:
     """Return a period's scheduled local start time, even if daylight saving skipped that time on that day."""
     zone = zone_of(window.get("timezone", "UTC"))
     starts = recurrence_of(window).since(local(period.start, zone) - timedelta(days=1))

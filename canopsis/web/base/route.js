@@ -3,11 +3,11 @@
  *
  * `screen` names the screen, `item` what is open beside its list, `columns` those that it has, `dense` how high its rows
  * are, `by` what they are grouped by, `board` the wall board, `rotate` after how many seconds it shows the next view, `mode` and `day` what the calendar
- * shows; every other name is a parameter of the list, as the API calls it.
+ * shows, `occurrence` the period that was clicked there; every other name is a parameter of the list, as the API calls it.
  */
 import { Store } from "./store.js";
 
-const OWN = ["screen", "item", "columns", "dense", "by", "board", "rotate", "mode", "day"];
+const OWN = ["screen", "item", "columns", "dense", "by", "board", "rotate", "mode", "day", "occurrence"];
 
 /** @typedef {Record<string, string>} State */
 

@@ -15,6 +15,7 @@ const IN_A_CELL = 3;
 const ROWS = 100;
 
 const showDay = (/** @type {Day} */ day) => change({ mode: "day", day: day.name });
+const showPeriod = (/** @type {Period} */ { window, start, stop }) => change({ item: window, occurrence: `${start}-${stop}` });
 const todayMark = (/** @type {Day} */ day) => (day.name === dayNamed().name ? "date" : undefined);
 
 /** @param {{day: Day, plan: Props["plan"], children: any}} props who may not plan is shown the day */
@@ -43,7 +44,7 @@ function Listed({ day, periods, exact }) {
   const rank = (/** @type {Period} */ each) => Number(each.type === "inactive") * 2 + Number(each.start < day.start);
   const first = [...periods].sort((one, other) => rank(one) - rank(other)).slice(0, IN_A_CELL);
   const count = (/** @type {number} */ found) => `${number(found)}${exact ? "" : "+"}`;
-  return html`${first.map((each) => html`<button class="period ${each.type}" title="${nameOf(each)}, ${t(each.type)}, ${inWords(each)}" onClick=${() => change({ item: each.window })}>
+  return html`${first.map((each) => html`<button class="period ${each.type}" title="${nameOf(each)}, ${t(each.type)}, ${inWords(each)}" onClick=${() => showPeriod(each)}>
       <time>${timesOn(each, day)}</time> ${nameOf(each)}</button>`)}
     ${periods.length > IN_A_CELL && html`<button class="more rest" onClick=${() => showDay(day)}>${t("{count} more", { count: count(periods.length - IN_A_CELL) })}</button>`}
     ${periods.length > 0 && html`<button class="tally" aria-label=${t("Periods: {count}", { count: count(periods.length) })} onClick=${() => showDay(day)}>${count(periods.length)}</button>`}`;
@@ -66,6 +67,16 @@ function byWindow(days, agenda) {
   return [...found.values()];
 }
 
+/**
+ * Returns a click handler that shows the first period that begins on a day, or else the one that goes on.
+ * @param {Period[]} periods @param {Day} day
+ */
+const showFirst = (periods, day) => (/** @type {Event} */ event) => {
+  if (!periods.length) return;
+  event.stopPropagation();
+  showPeriod(periods.find((period) => period.start >= day.start) ?? periods[0]);
+};
+
 /** @param {Props} props */
 export function Timeline({ days, agenda, error, label, plan }) {
   const [most, setMost] = useState(ROWS);
@@ -74,9 +85,9 @@ export function Timeline({ days, agenda, error, label, plan }) {
   return html`<table class="timeline" aria-label=${label}>
       <thead><tr><th scope="col">${t("Reason")}</th>${days.map((day) => html`<th scope="col" key=${day.name}>
         <${DayButton} day=${day} plan=${plan}>${format({ weekday: "short", day: "numeric" }).format(day.date)}<//></th>`)}</tr></thead>
-      <tbody>${rows.slice(0, most).map(({ first, cells }) => html`<tr key=${first.window} onClick=${() => change({ item: first.window })}>
+      <tbody>${rows.slice(0, most).map(({ first, cells }) => html`<tr key=${first.window} onClick=${() => showPeriod(first)}>
         <td><button>${nameOf(first)}</button><small>${t(first.type)}</small></td>
-        ${days.map((day, place) => html`<td data-day=${day.name}><${Bars} day=${day} periods=${cells[place]} /></td>`)}</tr>`)}</tbody>
+        ${days.map((day, place) => html`<td data-day=${day.name} onClick=${showFirst(cells[place], day)}><${Bars} day=${day} periods=${cells[place]} /></td>`)}</tr>`)}</tbody>
     </table>
     ${!rows.length && (isLoaded ? html`<p class="empty">${t("Nothing is planned.")}</p>` : html`<${NotLoaded} error=${error} />`)}
     ${rows.length > most && html`<button class="more" onClick=${() => setMost(most + ROWS)}>${t("Show more")}</button>`}
@@ -87,8 +98,8 @@ export function Timeline({ days, agenda, error, label, plan }) {
 function Bars({ day, periods }) {
   if (!periods.length) return "";
   const share = (/** @type {number} */ seconds) => `${(100 * Math.max(seconds, 0)) / (day.stop - day.start)}%`;
-  return html`<div class="track">${periods.map((each) => html`<i class=${each.type} title=${inWords(each)}
+  return html`<div class="track">${periods.map((each) => html`<i class=${each.type} title=${inWords(each)} onClick=${showFirst([each], day)}
       style=${{ left: share(each.start - day.start), right: share(day.stop - (each.stop ?? Infinity)) }}></i>`)}</div>
-    ${periods.slice(0, IN_A_CELL).map((each) => html`<time>${timesOn(each, day)}</time>`)}
+    ${periods.slice(0, IN_A_CELL).map((each) => html`<time onClick=${showFirst([each], day)}>${timesOn(each, day)}</time>`)}
     ${periods.length > IN_A_CELL && html`<small>${t("{count} more", { count: number(periods.length - IN_A_CELL) })}</small>`}`;
 }

@@ -1,11 +1,12 @@
 /** The details of a window: when, what, who, its comments and its actions. */
-import { address, call, get, post } from "../base/api.js";
+import { address, get, post } from "../base/api.js";
 import { inWords } from "../base/days.js";
 import { personName } from "../base/directory.js";
 import { operation, pathOfOne } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
-import { change } from "../base/route.js";
+import { change, route } from "../base/route.js";
+import { useStore } from "../base/store.js";
 import { brief, exact, t, title } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
 import { repeatInWords } from "../forms/schedule.js";
@@ -14,7 +15,8 @@ import { RuleWarnings } from "../rules/warnings.js";
 import { nameOf as entityName, shown } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
 import { CALENDAR } from "./exchange.js";
-import { edit, placeOfWindow } from "./form.js";
+import { placeOfWindow } from "./form.js";
+import { askToDelete, askToEdit, findOccurrence } from "./occurrences.js";
 import { nameOf } from "./periods.js";
 import { previewOf, someOf, WINDOWS } from "./preview.js";
 
@@ -26,6 +28,12 @@ const FACTS = ["description", "requested_by", "author", "updated", "id"];
 export function stageOf({ enabled, active, next }) {
   if (enabled === false) return t("Turned off");
   return t(active ? "In progress" : next ? "Upcoming" : "Ended");
+}
+
+/** @param {Window} window @param {import("./occurrences.js").Occurrence} period */
+function stageOfPeriod({ enabled }, { start, stop }) {
+  const now = Date.now() / 1000;
+  return stageOf({ enabled, active: start <= now && now < stop, next: now < stop });
 }
 
 /**
@@ -40,28 +48,33 @@ export function Details({ id, done }) {
   const [found, setFound] = useState(/** @type {{window: Window, etag: string} | null} */ (null));
   const read = () => get(placeOfWindow(id)).then(({ data, etag }) => setFound({ window: data[0], etag }), complain);
   useEffect(() => void read(), [id]);
+  const { occurrence: clicked } = useStore(route);
+  const occurrence = found && findOccurrence(found.window, clicked);
+  const changed = () => (done(), read());
+  // The period that was clicked may have moved, or may belong to a new window.
+  const edited = (/** @type {string} */ item) => (change({ item, occurrence: "" }, { replace: true }), changed());
   return html`<aside class="drawer window" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
-    ${found && html`<header><h2>${nameOf(found.window)}</h2><p><b>${stageOf(found.window)}</b> ${periodOf(found.window)}</p></header>
+    ${found && html`<header><h2>${nameOf(found.window)}</h2><p>${clicked && occurrence ? html`<b>${stageOfPeriod(found.window, occurrence)}</b> ${inWords(occurrence)}` : html`<b>${stageOf(found.window)}</b> ${periodOf(found.window)}`}</p></header>
       ${found.window.unusable && html`<p class="error">${found.window.unusable}</p>`}
       <${RuleWarnings} rule=${found.window} />
-      <${Buttons} ...${found} changed=${() => (done(), read())} deleted=${() => (change({ item: "" }), done())} />
+      <${Buttons} window=${found.window} occurrence=${occurrence} changed=${changed} edited=${edited} deleted=${() => (change({ item: "", occurrence: "" }), done())} />
       <${Facts} window=${found.window} />
       <${Comments} comments=${found.window.comments ?? []} />
       ${found.window.next && html`<${Effect} key=${found.etag} window=${found.window} />`}`}
   </aside>`;
 }
 
-/** @param {{window: Window, etag: string, changed: () => void, deleted: () => void}} props */
-function Buttons({ window, etag, changed, deleted }) {
+/** @param {{window: Window, occurrence: import("./occurrences.js").Occurrence | null, changed: () => void, edited: (id: string) => void, deleted: () => void}} props */
+function Buttons({ window, occurrence, changed, edited, deleted }) {
   const [one, place, name] = [pathOfOne(WINDOWS), placeOfWindow(window.id), nameOf(window)];
   const commenting = operation("POST", `${one}/comments`);
   const comment = () => ask(t("Comment"), commenting?.body ?? {}, (given) => post(`${place}/comments`, given).then(changed), { button: t("Save") });
   const end = () => confirm(t(window.rrule ? "End this period of {name} now? Later ones stay." : "End {name} now?", { name }), () => post(`${place}/end`).then(changed));
-  const remove = () => confirm(t("Delete {name} with all its periods?", { name }), () => call("DELETE", place).then(deleted));
+  const remove = () => askToDelete(window, occurrence, deleted);
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
     ${window.active && may(operation("POST", `${one}/end`)) && html`<button onClick=${end}>${t("End now")}</button>`}
-    ${may(operation("PUT", one)) && html`<button onClick=${() => edit(window, etag, changed).catch(complain)}>${t("Edit")}</button>`}
+    ${may(operation("PUT", one)) && html`<button onClick=${() => askToEdit(window, occurrence, edited)}>${t("Edit")}</button>`}
     ${may(commenting) && html`<button onClick=${comment}>${t("Comment")}</button>`}
     ${may(operation("DELETE", one)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
     ${may(operation("GET", CALENDAR)) && html`<a href=${address(CALENDAR, { id: window.id })} download="${window.id}.ics">${t("Export as iCalendar")}</a>`}

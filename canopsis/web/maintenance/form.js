@@ -2,9 +2,11 @@
 import { call, post } from "../base/api.js";
 import { dayNamed } from "../base/days.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
+import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
+import { EditedItem } from "../forms/edited_item.js";
 import { scheduleOf } from "../forms/schedule.js";
 import { replayOption } from "../rules/replay.js";
 import { reportWarnings } from "../rules/warnings.js";
@@ -57,16 +59,27 @@ export async function create(window, changed = () => {}) {
 export async function plan(day, changed, covers = {}) {
   const start = day.name === dayNamed().name ? new Date().setSeconds(0, 0) : Date.parse(`${day.name}T${EVENING}`);
   const value = { ...covers, start: new Date(start).toISOString(), stop: new Date(start + TWO_HOURS).toISOString() };
-  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE], Object.keys(covers)), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf, ...replayOption(WINDOWS) });
+  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE], Object.keys(covers)), (given) => create(given, changed), { value, subject: JSON.stringify([day.name, covers]), button: t("Save"), effect: previewOf, ...replayOption(WINDOWS) });
 }
 
-/** @param {Window} window @param {string} etag @param {() => void} changed */
-export async function edit(window, etag, changed) {
+/** @param {Window} window @param {() => void} changed */
+export function edit(window, changed) {
+  const edited = new EditedItem(placeOfWindow(window.id), window);
   const save = async (/** @type {Window} */ given) => {
-    const { data } = await call("PUT", placeOfWindow(window.id), { body: given, headers: { "If-Match": etag } });
-    reportWarnings(data[0]);
+    reportWarnings((await edited.save(given)).data[0]);
     changed();
   };
-  const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id"));
-  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }), ...replayOption(WINDOWS, window.id) });
+  return askForChange(edited, save, { title: `${t("Edit")}: ${nameOf(window)}`, isRunning: window.active });
+}
+
+/**
+ * Opens the form of a stored window, or of some of its periods.
+ * @param {EditedItem} edited @param {(given: Window) => Promise<void>} save
+ * @param {{title: string, isRunning: boolean, omit?: string[], subject?: string}} options `omit` has the fields to leave out
+ */
+export async function askForChange(edited, save, { title, isRunning, omit = [], subject }) {
+  const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id" && !omit.includes(name)));
+  const warning = isRunning && html`<p class="error">${t("This ends the period that is in progress. The alarms that it mutes will notify again.")}</p>`;
+  const effect = (/** @type {Window} */ given) => previewOf({ ...given, id: edited.data.id }, warning);
+  ask(title, schema, save, { edited, subject, button: t("Save"), effect, ...replayOption(WINDOWS, edited.data.id) });
 }

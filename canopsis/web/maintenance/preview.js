@@ -21,12 +21,13 @@ export const someOf = (names, total = names.length) =>
 
 /**
  * Returns the preview of a window, to be shown. Throws Problem.
- * @param {Window} window
+ * @param {Window} window @param {any} [ifNotRunning] a warning to show if none of its periods is in progress
  */
-export async function previewOf(window) {
+export async function previewOf(window, ifNotRunning) {
   if (!window.hosts && !window.entities && !window.business_services && !window.pattern) return html`<p>${t("Name hosts or add a condition to see what the window covers.")}</p>`;
   const { data } = await post(`${WINDOWS}/preview`, window);
-  return html`<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} zone=${zones().includes(window.timezone) ? window.timezone : ownZone()} />`;
+  const isRunning = data[0].periods[0]?.start <= Date.now() / 1000;
+  return html`${!isRunning && ifNotRunning}<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} zone=${zones().includes(window.timezone) ? window.timezone : ownZone()} />`;
 }
 
 /** @param {Record<string, any>} preview */

@@ -52,5 +52,5 @@ export async function maintain(targets, isWhole = false) {
   const windowOf = (/** @type {Record<string, any>} */ { ending, stop, covers, ...rest }) =>
     ({ ...coverOf(targets, covers === HOSTS.label), stop: stop ?? new Date(choices[ending]()).toISOString(), timezone: ownZone(), ...rest });
   const about = targets.length > 1 ? t("{action}: {count} alarms", { action: t("Maintenance"), count: number(targets.length) }) : t("Maintenance");
-  ask(about, { properties, required: ["stop"] }, (given) => create(windowOf(given)), { button: t("Start maintenance"), effect: (given) => previewOf(windowOf(given)) });
+  ask(about, { properties, required: ["stop"] }, (given) => create(windowOf(given)), { subject: targets.map((target) => target.entity_id).join(), button: t("Start maintenance"), effect: (given) => previewOf(windowOf(given)) });
 }

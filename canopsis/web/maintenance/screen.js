@@ -10,7 +10,7 @@ import { List } from "../lists/list.js";
 import { conditionsInWords } from "../rules/conditions.js";
 import { nameOf as entityName } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
-import { complain, undo } from "../ui/toast.js";
+import { complain } from "../ui/toast.js";
 import { Month, Timeline } from "./calendar.js";
 import { Details, periodOf, stageOf } from "./details.js";
 import { Exchange } from "./exchange.js";
@@ -82,7 +82,6 @@ const shortcuts = (changed) => [
   { key: "t", label: t("Today"), act: () => change({ day: "" }) },
   ...MODES.map(({ name, label, key }) => ({ key, label: t(label), act: () => showMode(name) })),
   ...(mayPlan() ? [{ key: "c", label: t("Plan maintenance"), act: () => plan(dayNamed(), changed).catch(complain) }] : []),
-  { key: "u", label: t("Undo"), act: undo },
   { key: "Escape", label: t("Close"), act: () => change({ item: "" }) },
 ];
 

@@ -1,5 +1,7 @@
 """Maintenance windows over a real database: saving, scopes, lists, periods, ending and the preview."""
 
+from datetime import UTC, datetime
+
 import pytest
 
 from canopsis.api.maintenance import preview
@@ -299,3 +301,80 @@ def test_the_preview_hides_alarms_from_users_who_may_not_read_them(site):
 def test_a_preview_that_runs_out_of_time_says_so(site, monkeypatch):
     monkeypatch.setattr(preview, "TIME_LIMIT", 0.0)
     assert site.data("POST", f"{PATH}/preview", ONCE)[0]["exact"] is False
+
+
+SECOND_NIGHT = "2026-03-26T21:00:00Z"
+
+
+def split(site, name="w", start=SECOND_NIGHT, role="operator", **body):
+    return site.call("POST", f"{PATH}/{name}/split", {"start": start} | body, role)
+
+
+def starts(site):
+    """Return the starts of the periods of four days in UTC, as ``DAY HOUR``."""
+    listed = periods(site, "2026-03-25T00:00:00Z", "2026-03-28T23:00:00Z")
+    return [f"{datetime.fromtimestamp(start, UTC):%d %H}" for _, start, _ in listed]
+
+
+def test_moving_one_period_leaves_the_others_and_the_running_one(site):
+    site.now = at("2026-03-25T23:00:00Z")
+    put(site, "w", NIGHTLY)
+    once = {"hosts": ["web1"], "start": "2026-03-26T18:00:00Z", "stop": "2026-03-26T19:00:00Z"}
+    _, series = split(site, replacement=once).json["data"]
+    assert series["active"]
+    assert starts(site) == ["24 21", "25 21", "26 18", "27 21", "28 21"]
+    assert split(site, replacement=once).json["field"] == "start"
+
+    site.data("PATCH", f"{PATH}/w", {"start": "2026-03-01T23:00"})
+    assert starts(site) == ["24 22", "25 22", "26 18", "27 22", "28 22"]
+
+
+@pytest.mark.parametrize("rrule", ["FREQ=DAILY;COUNT=27", "FREQ=DAILY;UNTIL=20260327"])
+def test_moving_later_periods_keeps_the_earlier_ones_and_the_end_of_the_series(site, rrule):
+    put(site, "w", NIGHTLY | {"rrule": rrule})
+    later = NIGHTLY | {"rrule": rrule, "start": "2026-03-26T20:00", "stop": "2026-03-26T21:00"}
+    assert split(site, with_later=True, replacement=later).status == 200
+    assert starts(site) == ["24 21", "25 21", "26 19", "27 19"]
+
+
+@pytest.mark.parametrize(
+    ("with_later", "left"), [(False, ["26 08", "27 08", "27 21"]), (True, ["26 08"])], ids=["one", "later"]
+)
+def test_deleting_a_period_keeps_an_earlier_one_of_the_same_day(site, with_later, left):
+    twice_a_day = {"start": "2026-03-26T09:00", "stop": "2026-03-26T10:00", "rrule": "FREQ=DAILY;BYHOUR=9,22;COUNT=4"}
+    put(site, "w", NIGHTLY | twice_a_day)
+    assert split(site, with_later=with_later).status == 200
+    assert starts(site) == left
+
+
+def test_the_first_period_and_all_later_ones_are_the_whole_window(site):
+    put(site, "w", NIGHTLY)
+    first = {"start": "2026-03-01T21:00:00Z", "with_later": True}
+    assert split(site, **first, replacement=NIGHTLY | {"reason": "new"}).status == 200
+    assert [(window["id"], window["reason"]) for window in site.data("GET", PATH)] == [("w", "new")]
+    assert split(site, **first).json["data"] == []
+    assert ids(site) == []
+
+
+def test_a_rejected_split_changes_nothing(site):
+    before = [put(site, "once", ONCE), put(site, "other", NIGHTLY | {"hosts": ["db1"]}), put(site, "w", NIGHTLY)]
+    assert split(site, "once").json["field"] == "id"
+    assert split(site, replacement=NIGHTLY).json["field"] == "replacement.rrule"
+    assert split(site, replacement={"hosts": ["web1"]}).json["field"] == "stop"
+    assert split(site, "other", role="web").status == 404
+    assert split(site, role="web", replacement=ONCE | {"hosts": ["db1"]}).status == 403
+    assert site.call("POST", f"{PATH}/w/split", {"start": SECOND_NIGHT}, headers={"If-Match": '"9"'}).status == 412
+    assert sorted(site.data("GET", PATH), key=lambda window: window["id"]) == before
+
+
+def test_a_blank_comment_is_rejected(site, db):
+    put(site, "w", ONCE)
+    alarm_id = db.alarms.insert_one(stored_alarm(1)).inserted_id
+    blank = {"message": " \n"}
+    bulk = {"action": "comment", "alarm_ids": [alarm_id], "parameters": blank}
+    for path, body in (
+        (f"{PATH}/w/comments", blank),
+        (f"/alarms/{alarm_id}/comment", blank),
+        ("/alarms/actions", bulk),
+    ):
+        assert site.call("POST", path, body).json.get("field") == "message", path

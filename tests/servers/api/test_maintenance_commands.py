@@ -269,3 +269,12 @@ def test_an_availability_query_that_times_out_returns_a_shorter_range_marked_ine
 def test_an_invalid_availability_query_is_rejected_with_the_field_name(site, query, status, field):
     response = site.call("GET", f"/availability?{query}")
     assert (response.status, response.json["field"]) == (status, field)
+
+
+def test_an_operator_skips_one_period_and_then_ends_the_series(run, site):
+    run("maintenance", "add", "web1", "--from", "sunday 22:00", "--for", "1h", "--repeat", "weekly", "--id", "w")
+    assert run("maintenance", "skip", "w", "sunday 22:00") == (0, "w: skips Sun 2026-03-29 22:00\n", "")
+    assert "no period of the window begins at" in run("maintenance", "skip", "w", "monday 22:00")[2]
+    assert run("maintenance", "skip", "w", "2026-04-12 22:00", "--and-later")[0] == 0
+    periods = site.data("GET", "/maintenance-periods?to=2026-06-01T00:00:00Z")
+    assert [period["start"] for period in periods] == [at("2026-04-05T20:00:00Z")]
