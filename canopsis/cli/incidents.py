@@ -88,7 +88,8 @@ def _build_parser() -> argparse.ArgumentParser:
     publish.add_argument("--phase", choices=get_args(Phase), help="also move the incident to this phase")
     add_service_option(publish)
 
-    add_verb("resolve", _resolve, "resolve a major incident, without publishing anything")
+    resolve = add_verb("resolve", _resolve, "resolve a major incident, also on its status pages")
+    resolve.add_argument("--public-message", metavar="TEXT", help="the last update on those pages")
     review = add_verb("review", _review, "write the review as Markdown")
     review.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
     review.add_argument("--language", choices=LANGUAGES, default="en", help="the language (default: %(default)s)")
@@ -191,7 +192,8 @@ def _publish(api: Api, args: argparse.Namespace) -> None:
 
 
 def _resolve(api: Api, args: argparse.Namespace) -> None:
-    [incident] = api.data("PATCH", _find_path(api, args.incident), msgspec.json.encode({"phase": "resolved"}))
+    body = _encode_options(args, "public_message", phase="resolved")
+    [incident] = api.data("PATCH", _find_path(api, args.incident), body)
     print_line(f"Resolved: {incident['title']}.")
     _warn_about_pages(incident)
 
@@ -200,6 +202,8 @@ def _warn_about_pages(incident: Mapping[str, Any]) -> None:
     for page in incident.get("ongoing_on", ()):
         print_line(f"Warning: the status page {page} still shows this incident as ongoing.")
         print_line(f"To resolve it on the status page too: canopsis incidents publish {incident['_id']} {page} MESSAGE")
+    for page in incident.get("resolved_on", ()):
+        print_line(f"Warning: the status page {page} shows this incident as resolved.")
 
 
 def _review(api: Api, args: argparse.Namespace) -> None:

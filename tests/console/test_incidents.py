@@ -161,20 +161,15 @@ def edit_and_review_in_french(browser, site, phone):
 
 def resolve_without_publishing_private_details(phone, inbox):
     page, dialog = phone.page, phone.page.get_by_role("dialog")
-    page.get_by_role("button", name="Resolve").tap()
-    expect(dialog).to_contain_text("Acme status will still show it as ongoing")
-    dialog.get_by_role("button", name="Resolve").tap()
-    expect(page.locator(".incident header")).to_contain_text("resolved")
-    warning = page.get_by_role("main").get_by_role("status")
-    expect(warning).to_have_text("Acme status will still show it as ongoing, until you publish a last update.")
     public_url = phone.site.url.replace("/console", "/status-page/customers")
     eventually(lambda: "card current outage" in page.request.get(public_url).text())
-
-    page.get_by_role("button", name="Publish an update").tap()
-    dialog.get_by_label("Message").fill("All is well.")
-    dialog.get_by_role("button", name="Publish").tap()
-    expect(dialog).to_have_count(0)
-    expect(warning).to_have_count(0)
+    page.get_by_role("button", name="Resolve").tap()
+    expect(dialog).to_contain_text("This also resolves it on Acme status")
+    dialog.get_by_label("Public message").fill("All is well.")
+    phone.take_picture("incident-phone-resolve")
+    dialog.get_by_role("button", name="Resolve").tap()
+    expect(page.locator(".incident header")).to_contain_text("resolved")
+    expect(page.get_by_role("main").get_by_role("status")).to_have_count(0)
     eventually(lambda: "card current" not in page.request.get(public_url).text())
 
     mail = await_mail(inbox, SUBSCRIBER, "All is well.")
@@ -222,3 +217,68 @@ def test_the_command_reopens_changes_and_deletes_an_incident(canopsis):
     assert "monitoring" in canopsis("incidents", "list")[1]
     assert canopsis("incidents", "delete", "open")[0] == 0
     assert "The order database" not in canopsis("incidents", "list", "--all")[1]
+
+
+@pytest.fixture
+def incident(site):
+    """The path of an open incident about the shop."""
+    body = {
+        "title": "Shop",
+        "business_services": ["shop"],
+        "alarms": [site.db.alarms.find_one({"component": "db01", "open": True})["_id"]],
+    }
+    return f"/api/v1/incidents/{site.web.post('/api/v1/incidents', body).json['data'][0]['_id']}"
+
+
+def open_incident(visitor, path):
+    visitor.log_in("some-operator", query=f"screen=incidents&item={path.rpartition('/')[2]}")
+
+
+def test_the_form_proposes_neither_an_outage_that_has_ended_nor_to_reopen(phone, site, incident):
+    page, dialog = phone.page, phone.page.get_by_role("dialog")
+    update = {
+        "page": "customers",
+        "title": "Orders fail",
+        "message": "Sorry.",
+        "services": [{"business_service": "shop"}],
+    }
+    assert site.web.post(f"{incident}/updates", update).status == 201
+    site.send(check("db01", 0))
+    try:
+        eventually(lambda: site.web.get("/api/v1/business-services/shop").json["data"][0]["state"] == 0)
+        open_incident(phone, incident)
+        page.get_by_role("button", name="Publish an update").tap()
+        expect(dialog.get_by_label("Operational")).to_be_checked()
+    finally:
+        site.send(check("db01", 2))
+        eventually(lambda: site.web.get("/api/v1/business-services/shop").json["data"][0]["state"] == 2)
+
+    assert site.web.post(f"{incident}/updates", update | {"phase": "resolved"}).status == 201
+    assert site.web.call("PATCH", incident, "operator", {"phase": "monitoring"}).status == 200
+    page.reload()
+    expect(page.get_by_role("main").get_by_role("status")).to_contain_text("Acme status shows it as resolved")
+    page.get_by_role("button", name="Publish an update").tap()
+    expect(dialog).to_contain_text("Any other phase reopens it")
+    dialog.get_by_label("Message").fill("One more thing")
+    dialog.get_by_role("button", name="Publish").tap()
+    expect(dialog.get_by_role("group", name="Phase")).to_contain_text("This field is required")
+
+
+def test_a_retry_publishes_once_and_a_note_survives_leaving(phone, site, incident):
+    page, dialog = phone.page, phone.page.get_by_role("dialog")
+    open_incident(phone, incident)
+    page.get_by_label("Private note").fill("Half a thought")
+    page.get_by_role("button", name="Publish an update").tap()
+    dialog.get_by_label("Title").fill("Slow orders")
+    dialog.get_by_label("Message").fill("Said once")
+    phone.lose_next_response("**/updates")
+    dialog.get_by_role("button", name="Publish").tap()
+    expect(dialog.get_by_role("alert")).to_be_visible()
+
+    page.reload()
+    expect(page.get_by_label("Private note")).to_have_value("Half a thought")
+    page.get_by_role("button", name="Publish an update").tap()
+    expect(dialog.get_by_label("Message")).to_have_value("Said once")
+    dialog.get_by_role("button", name="Publish").tap()
+    expect(dialog).to_have_count(0)
+    assert site.db.status_page_updates.count_documents({"message": "Said once"}) == 1

@@ -14,6 +14,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import one
+from canopsis.api.incidents.public_state import find_ongoing, may_publish, resolve_on_pages
 from canopsis.api.incidents.reading import find_incident, may_see_service, visible_part
 from canopsis.core.incidents.incident import MAX_SERVICES, MAX_TITLE, MajorIncident, Severity, StoredIncident
 from canopsis.core.incidents.timeline import IncidentEntry
@@ -42,6 +43,7 @@ class MajorIncidentChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tr
     phase: Phase | None = None
     began: Annotated[datetime, Meta(tz=True)] | None = None
     business_services: ServiceIds | None = None
+    public_message: Annotated[str, text("With `resolved`: the last update on the pages that show it as ongoing.")] = ""
 
 
 class IncidentNote(msgspec.Struct, forbid_unknown_fields=True):
@@ -91,6 +93,8 @@ def change_incident(call: Call) -> Response:
     call.changes.update(before=before, after={"phase": sent.phase or incident.phase, **changed})
 
     set_phase(call, incident, sent.phase or incident.phase)
+    if sent.phase == "resolved" and may_publish(call):
+        resolve_on_pages(call, incident, sent.public_message)
     call.ask(collection.set_fields, incident.id, changed)
     if "title" in changed:
         record(call, incident.id, "renamed", text=changed["title"])
@@ -154,7 +158,12 @@ def add_note(call: Call) -> Response:
 
 def delete_incident(call: Call) -> Response:
     incident = find_incident(call)
+    if (ongoing := find_ongoing(call, incident)) and not may_publish(call):
+        pages = ", ".join(update.page for update in ongoing)
+        detail = f"The status page {pages} shows this incident as ongoing. Ask somebody who may publish to resolve it."
+        raise RequestError(403, detail)
     _clear_page_alarms(call, incident)
+    resolve_on_pages(call, incident)
     call.ask(collection.delete, incident.id)
     call.changes["before"] = {"title": incident.title, "phase": incident.phase}
     return one(DeletedItem(incident.id))

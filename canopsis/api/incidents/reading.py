@@ -10,10 +10,11 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup
 from canopsis.api.http.responses import many, one
 from canopsis.api.http.visibility import may_see_addresses
+from canopsis.api.incidents.public_state import find_latest_updates
 from canopsis.api.reports.timeline import IncidentQuery
 from canopsis.base.translations import Texts, translate
 from canopsis.core.entities.entity import business_service_entity
-from canopsis.core.incidents.incident import IncidentPublication, MajorIncident, StoredIncident
+from canopsis.core.incidents.incident import MajorIncident, StoredIncident
 from canopsis.core.incidents.review import write_review
 from canopsis.core.incidents.texts import ENGLISH
 from canopsis.core.incidents.timeline import DELIVERY_KINDS, RUN_KINDS, IncidentEntry, format_label
@@ -21,7 +22,6 @@ from canopsis.core.notifications.recipients.address_masking import mask_addresse
 from canopsis.core.parameters import choice
 from canopsis.core.schedules.zones import zone_of
 from canopsis.core.text import LANGUAGES, Language
-from canopsis.store import status_pages
 from canopsis.store.display_names import find_person_names
 from canopsis.store.incidents import collection, downtime, entries
 from canopsis.store.mongo.operations import Document
@@ -80,15 +80,13 @@ def visible_part(call: Call, stored: Document) -> MajorIncident:
     incident.downtimes = [
         downtime for downtime in incident.downtimes if may_see_service(call, downtime.business_service)
     ]
-    if not incident.open:
-        incident.ongoing_on = sorted({entry.page for entry in incident.publications if _is_ongoing(call, entry)})
+    latest = find_latest_updates(call, incident)
+    ongoing = {update.page for update in latest if update.phase != "resolved"}
+    if incident.open:
+        incident.resolved_on = sorted({update.page for update in latest} - ongoing)
+    else:
+        incident.ongoing_on = sorted(ongoing)
     return incident
-
-
-def _is_ongoing(call: Call, publication: IncidentPublication) -> bool:
-    updates = call.ask(status_pages.updates, publication.page)
-    latest = next((update for update in updates if update.incident == publication.incident), None)
-    return latest is not None and latest.phase != "resolved"
 
 
 def show_incident(call: Call) -> Response:

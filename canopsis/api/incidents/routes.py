@@ -52,7 +52,7 @@ resource.patch(
 
 resource.delete(
     _ONE,
-    "Delete a major incident and its timeline. Published updates stay.",
+    "Delete a major incident and its timeline, and resolve it on the status pages that show it as ongoing.",
     role="admin",
     segments=INCIDENT.segments,
     answer=DeletedItem,
@@ -119,5 +119,5 @@ resource.post(
     segments=INCIDENT.segments,
     body=body_of(publishing.MajorIncidentUpdate),
     answer=IncidentUpdate,
-    answers={201: "Published.", 409: "It is published, but the incident could not be resolved."} | _MISSING,
+    answers={201: "Published.", 409: "It is published, but the incident could not take its phase."} | _MISSING,
 )(publishing.publish)

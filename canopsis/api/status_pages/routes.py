@@ -14,9 +14,10 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
+from canopsis.api.incidents import publishing, updates
+from canopsis.api.incidents.updates import NewIncidentUpdate
 from canopsis.api.rules.crud import MAX_RULE_BYTES, crud_of
-from canopsis.api.status_pages import public, sign_up, subscribers, updates
-from canopsis.api.status_pages.updates import NewIncidentUpdate
+from canopsis.api.status_pages import public, sign_up, subscribers
 from canopsis.core.rules.rule import parse
 from canopsis.core.status_pages.status_page import KIND, PREFIX, IncidentUpdate, StatusPage, check_logo_content, path_of
 from canopsis.errors import RequestError
@@ -111,12 +112,14 @@ def list_updates(call: Call) -> Response:
     role="operator",
     body=body_of(NewIncidentUpdate),
     answer=IncidentUpdate,
-    answers={201: "Published."} | _MISSING,
+    answers={201: "Published.", 409: "It is published, but its major incident could not follow."} | _MISSING,
     **_UPDATES,
 )
 def publish_update(call: Call) -> Response:
     update = updates.publish_update(call, STATUS_PAGES.thing.find(call)["id"], call.body)
     call.changes["after"] = msgspec.to_builtins(update)
+    if call.body.phase:
+        publishing.move_linked_incidents(call, update)
     return one(update, 201)
 
 

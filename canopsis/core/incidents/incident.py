@@ -83,6 +83,7 @@ class MajorIncident(MajorIncidentSummary, kw_only=True):
         downtimes: One for each of those, and for each business service of its alarms.
         truncated: Whether followers or timeline entries were left out, because there are too many.
         ongoing_on: Once it is resolved, the ids of the status pages that still show it as ongoing.
+        resolved_on: While it is open, the ids of the status pages that show it as resolved.
     """
 
     alarms: list[IncidentAlarm] = msgspec.field(default_factory=list)
@@ -91,6 +92,7 @@ class MajorIncident(MajorIncidentSummary, kw_only=True):
     publications: list[IncidentPublication] = msgspec.field(default_factory=list)
     truncated: bool = False
     ongoing_on: list[str] = msgspec.field(default_factory=list)
+    resolved_on: list[str] = msgspec.field(default_factory=list)
 
 
 class StoredIncident(MajorIncident, kw_only=True):

@@ -8,7 +8,7 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
 
-from canopsis.core.incidents.incident import MajorIncidentSummary, StoredIncident
+from canopsis.core.incidents.incident import IncidentPublication, MajorIncidentSummary, StoredIncident
 from canopsis.core.parameters import flag, text, words
 from canopsis.store.incidents import entries
 from canopsis.store.mongo.client import Store, store_errors
@@ -75,6 +75,13 @@ def find_open(db: Store, alarm_ids: Collection[str]) -> StoredIncident | None:
             {"open": True, "alarm_ids": {"$in": list(alarm_ids)}}, sort=[("declared", 1)]
         )
     return None if document is None else msgspec.convert(document, StoredIncident)
+
+
+def find_published(db: Store, publication: IncidentPublication) -> list[StoredIncident]:
+    """Return the incidents that an incident on a status page reports."""
+    with store_errors("reading major incidents"):
+        documents = list(db[COLLECTION].find({"publications": {"$elemMatch": msgspec.to_builtins(publication)}}))
+    return msgspec.convert(documents, list[StoredIncident])
 
 
 def find_due_ids(db: Store, now: float) -> list[str]:

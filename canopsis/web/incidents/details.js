@@ -10,13 +10,14 @@ import { brief, exact, language, t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { confirm } from "../forms/ask.js";
 import { worded } from "../forms/control.js";
+import { useUnsavedText } from "../forms/unsaved.js";
 import { download } from "../ui/copy.js";
 import { lasted, State, STATES } from "../ui/format.js";
 import { Menu } from "../ui/menu.js";
 import { Loading } from "../ui/placeholder.js";
 import { complain } from "../ui/toast.js";
 import { PagedInWords } from "../why/findings.js";
-import { askForRole, askToEdit, askToPublish, askToResolve, pathOf, STATUS_PAGES } from "./forms.js";
+import { askForRole, askToDelete, askToEdit, askToPublish, askToResolve, mayPublish, pathOf, STATUS_PAGES } from "./forms.js";
 import { severityOf } from "./links.js";
 import { INCIDENT, INCIDENTS } from "./paths.js";
 
@@ -78,30 +79,24 @@ function Actions({ incident, changed }) {
     (page) => html`<button class=${isOnePage ? "main" : ""} onClick=${() => askToPublish(incident, page, changed).catch(complain)}>
       ${isOnePage ? t("Publish an update") : page.title}</button>`,
   );
-  const ongoingOn = incident.ongoing_on?.map((/** @type {string} */ id) => pages.find((page) => page.id === id)?.title ?? id).join(", ");
-  const mayPublish = pages.length > 0 && mayAct() && may(operation("POST", `${INCIDENT}/updates`));
+  const titlesOf = (/** @type {string[]} */ ids = []) => ids.map((id) => pages.find((page) => page.id === id)?.title ?? id).join(", ");
+  const [ongoingOn, resolvedOn] = [titlesOf(incident.ongoing_on), titlesOf(incident.resolved_on)];
+  const offersPublishing = pages.length > 0 && mayAct() && mayPublish();
   const saveReview = async () => {
     const [{ markdown }] = (await get(`${pathOf(incident)}/review`, { timezone: ownZone(), language: language() })).data;
     download(`review-${new Date(incident.began * 1000).toISOString().slice(0, 10)}.md`, markdown, "text/markdown");
   };
-  const remove = async () => {
-    await call("DELETE", pathOf(incident));
-    change({ item: "" });
-  };
-  const askToDelete = () =>
-    confirm(t("Delete {id}?", { id: incident.title }), remove, {
-      text: t("Its timeline is lost. Published updates stay."),
-      button: t("Delete"),
-    });
+  const remove = () => askToDelete(incident, () => change({ item: "" })).catch(complain);
   return html`<div class="actions main-actions" role="group" aria-label=${t("Actions")}>
-    ${mayPublish && (isOnePage ? publishButtons : html`<${Menu} label=${t("Publish an update")}>${publishButtons}<//>`)}
-    ${mayAct() && incident.open && html`<button onClick=${() => askToResolve(incident, pages, changed).catch(complain)}>${t("Resolve")}</button>`}
+    ${offersPublishing && (isOnePage ? publishButtons : html`<${Menu} label=${t("Publish an update")}>${publishButtons}<//>`)}
+    ${mayAct() && incident.open && html`<button onClick=${() => askToResolve(incident, changed).catch(complain)}>${t("Resolve")}</button>`}
     <${Menu} label=${t("More")}>
       ${mayAct() && html`<button onClick=${() => askToEdit(incident, changed).catch(complain)}>${t("Edit")}</button>`}
       <button onClick=${() => saveReview().catch(complain)}>${t("Save the review")}</button>
-      ${may(operation("DELETE", INCIDENT)) && html`<button onClick=${askToDelete}>${t("Delete")}</button>`}
+      ${may(operation("DELETE", INCIDENT)) && html`<button onClick=${remove}>${t("Delete")}</button>`}
     <//>
   </div>
+  ${resolvedOn && html`<p class="error" role="status">${t("{pages} shows it as resolved. Resolve it here too, or publish an update.", { pages: resolvedOn })}</p>`}
   ${ongoingOn && html`<p class="error" role="status">${t("{pages} will still show it as ongoing, until you publish a last update.", { pages: ongoingOn })}</p>`}`;
 }
 
@@ -148,7 +143,7 @@ function Alarms({ incident, changed }) {
 
 /** @param {Props} props */
 function NoteForm({ incident, changed }) {
-  const [message, setMessage] = useState("");
+  const [message, setMessage] = useUnsavedText(`${pathOf(incident)}/notes`);
   const [isBusy, setBusy] = useState(false);
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();

@@ -1,13 +1,15 @@
 /** The dialogs of a major incident. Each calls `done` after it has changed something. */
 import { call, get, post } from "../base/api.js";
 import { addressInWords, loadDirectory } from "../base/directory.js";
+import { operation } from "../base/document.js";
 import { optionalItems } from "../base/loading.js";
+import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
 import { BUSINESS_SERVICES } from "../business_services/health.js";
 import { ask, confirm } from "../forms/ask.js";
-import { askForUpdate } from "../status_pages/update_form.js";
+import { askForUpdate, MessageInput } from "../status_pages/update_form.js";
 import { say } from "../ui/toast.js";
-import { INCIDENTS, showIncident } from "./paths.js";
+import { INCIDENT, INCIDENTS, showIncident } from "./paths.js";
 
 /** @typedef {Record<string, any>} Item */
 
@@ -60,7 +62,10 @@ export async function askToEdit(incident, done) {
     const changed = Object.entries(bodyOf(values)).filter(([name, each]) => String(each) !== String(before[name]));
     return call("PATCH", pathOf(incident), { body: Object.fromEntries(changed) }).then(done);
   };
-  ask(t("Edit"), { properties, required: ["title"] }, save, { value, button: t("Save") });
+  const pages = incident.open && mayPublish() ? await loadOngoingPages(incident) : "";
+  const summary = (/** @type {Item} */ values) =>
+    pages && values.phase === "resolved" && t("It is shown as resolved on {pages}, and the subscribers get a mail.", { pages });
+  ask(t("Edit"), { properties, required: ["title"], "x-summary": summary }, save, { value, button: t("Save") });
 }
 
 /** @param {Item} incident @param {{name: string, label: string}} role @param {() => void} done */
@@ -86,33 +91,83 @@ async function loadLastUpdate(incident, page) {
   return (await get(`${STATUS_PAGES}/${page.id}/updates`)).data.find((/** @type {Item} */ each) => ids.includes(each.incident));
 }
 
+/** The public state of a business service, by its own state: OK, warning or critical. */
+const PUBLIC_STATES = ["operational", "degraded", "outage"];
+
+/**
+ * Returns the services that the next update begins with. One that was down and has recovered is not proposed as down.
+ * @param {Item} incident @param {Item} page @param {Item | undefined} last the last update on that page
+ */
+async function proposeServices(incident, page, last) {
+  const states = new Map((await optionalItems(BUSINESS_SERVICES)).map(({ id, state }) => [id, PUBLIC_STATES[state]]));
+  const onPage = page.services.map((/** @type {Item} */ service) => service.business_service);
+  /** @type {string[]} */
+  const wentDown = incident.downtimes
+    .filter((/** @type {Item} */ downtime) => downtime.down > 0 && onPage.includes(downtime.business_service))
+    .map((/** @type {Item} */ downtime) => downtime.business_service);
+  const hasRecovered = (/** @type {string} */ id) => wentDown.includes(id) && states.get(id) === "operational";
+  if (last && last.phase !== "resolved") {
+    return last.services.map((/** @type {Item} */ service) =>
+      hasRecovered(service.business_service) ? { ...service, state: "operational" } : service,
+    );
+  }
+  return wentDown.map((id) => ({ business_service: id, state: states.get(id) ?? "outage" }));
+}
+
 /** @param {Item} incident @param {Item} page @param {() => void} done */
 export async function askToPublish(incident, page, done) {
   const last = await loadLastUpdate(incident, page);
-  const onPage = page.services.map((/** @type {Item} */ each) => each.business_service);
-  const down = incident.downtimes
-    .filter((/** @type {Item} */ each) => each.down > 0 && onPage.includes(each.business_service))
-    .map((/** @type {Item} */ { business_service }) => ({ business_service, state: "outage" }));
+  // Any preselected phase would either reopen the public incident or resolve this one.
+  const mustChoosePhase = incident.open && last?.phase === "resolved";
   // The incident's own title is not offered, because it often names a host.
-  const value = { title: last?.title, phase: incident.phase, services: last?.services ?? down };
+  const value = {
+    title: last?.title,
+    phase: mustChoosePhase ? null : incident.phase,
+    services: await proposeServices(incident, page, last),
+  };
   const publish = async (/** @type {Item} */ update) => {
     await post(`${pathOf(incident)}/updates`, { ...update, page: page.id });
     say({ text: t("Published on {page}.", { page: page.title }) });
     done();
   };
-  askForUpdate(page, value, publish, t("Publish on {page}", { page: page.title }));
+  askForUpdate(page, value, publish, { heading: t("Publish on {page}", { page: page.title }), isResolved: last?.phase === "resolved" });
 }
 
-/** @param {Item} incident @param {Item[]} pages @param {() => void} done */
-export async function askToResolve(incident, pages, done) {
+export const mayPublish = () => may(operation("POST", `${INCIDENT}/updates`)) && !me.value?.bounded.includes("incidents:act");
+
+/** Returns the titles of the status pages that show an incident as ongoing. @param {Item} incident */
+async function loadOngoingPages(incident) {
+  const pages = await optionalItems(STATUS_PAGES);
   const updates = await Promise.all(pages.map((page) => loadLastUpdate(incident, page)));
-  const names = pages
+  return pages
     .filter((_, index) => (updates[index]?.phase ?? "resolved") !== "resolved")
     .map((page) => page.title)
     .join(", ");
-  const text = names
-    ? t("{pages} will still show it as ongoing, until you publish a last update.", { pages: names })
+}
+
+/** @param {Item} incident @param {() => void} done */
+export async function askToResolve(incident, done) {
+  const pages = await loadOngoingPages(incident);
+  const title = t("Resolve this major incident?");
+  const resolve = (/** @type {Item} */ values = {}) =>
+    call("PATCH", pathOf(incident), { body: { ...values, phase: "resolved" } }).then(done);
+  if (pages && mayPublish()) {
+    const message = { type: "string", title: "Public message", default: t("This incident is resolved."), "x-control": MessageInput };
+    const summary = () => t("This also resolves it on {pages}, and mails the subscribers. Alarms that still fail stay open.", { pages });
+    const schema = { properties: { public_message: message }, required: ["public_message"], "x-summary": summary };
+    ask(title, schema, resolve, { button: t("Resolve") });
+    return;
+  }
+  const text = pages
+    ? t("{pages} will still show it as ongoing, until you publish a last update.", { pages })
     : t("Alarms that still fail stay open. Nothing is published.");
-  const resolve = () => call("PATCH", pathOf(incident), { body: { phase: "resolved" } }).then(done);
-  confirm(t("Resolve this major incident?"), resolve, { text, button: t("Resolve") });
+  confirm(title, resolve, { text, button: t("Resolve") });
+}
+
+/** @param {Item} incident @param {() => void} done */
+export async function askToDelete(incident, done) {
+  const pages = await loadOngoingPages(incident);
+  const lost = t("Its timeline is lost. Published updates stay.");
+  const text = pages ? `${lost} ${t("It is shown as resolved on {pages}, and the subscribers get a mail.", { pages })}` : lost;
+  confirm(t("Delete {id}?", { id: incident.title }), () => call("DELETE", pathOf(incident)).then(done), { text, button: t("Delete") });
 }

@@ -21,6 +21,9 @@ const OWN_QUESTIONS = {
   "/api/v1/revoked-keys": async ({ name }, remove) =>
     confirm(t("Delete {id}?", { id: name }), remove, { text: t("The key stays revoked, but posts with it no longer raise an alarm.") }),
 
+  "/api/v1/status-pages": async ({ title }, remove) =>
+    confirm(t("Delete {id}?", { id: title }), remove, { text: t("Its incident updates, its subscribers and its link are lost.") }),
+
   "/api/v1/users": async ({ id, full_name, connected_tools }, remove) => {
     const { contacts } = await loadDirectory();
     const contactIds = contacts.filter((contact) => (contact.user || contact.id) === id).map((contact) => contact.id);

@@ -71,9 +71,14 @@ function Incidents({ page, changed }) {
   const updates = usePage(path, {}, 0, UPDATES).page?.data ?? [];
   const publishing = operation("POST", UPDATES);
   const publish = (/** @type {Item} */ { incident, title, phase, services }) =>
-    askForUpdate(page, incident ? { title, phase, services } : {}, (given) => post(path, { ...given, incident }).then(changed));
+    askForUpdate(page, incident ? { title, phase, services } : {}, (given) => post(path, { ...given, incident }).then(changed), {
+      isResolved: phase === "resolved",
+      subject: `${path} ${incident}`,
+    });
   const withdraw = (/** @type {Item} */ update) =>
-    confirm(t("Withdraw this update?"), () => call("DELETE", `${path}/${update._id}`).then(changed));
+    confirm(t("Withdraw this update?"), () => call("DELETE", `${path}/${update._id}`).then(changed), {
+      text: t("“{message}” leaves the page. Mail that is already sent cannot be recalled.", update),
+    });
   const row = (/** @type {Item} */ update) => {
     const isLast = updates.find((each) => each.incident === update.incident) === update;
     return html`<li><span class="what">${update.title}</span><b>${worded("phase", update.phase)}</b><time>${brief(update.created)}, ${update.author}</time>

@@ -16,7 +16,7 @@ export function serviceChoice(page) {
 }
 
 /** @param {{input: Item}} props */
-const MessageInput = ({ input }) => html`<textarea rows="4" ...${input}></textarea>`;
+export const MessageInput = ({ input }) => html`<textarea rows="4" ...${input}></textarea>`;
 
 /** @param {Item} page */
 export function updateSchema(page) {
@@ -27,10 +27,10 @@ export function updateSchema(page) {
     properties: { business_service: serviceChoice(page), state: { ...state, enum: ["outage", "degraded", "maintenance", "operational"] } },
   };
   return {
-    required: ["title", "message"],
+    required: ["title", "phase", "message"],
     properties: {
       title: { ...title, description: "" },
-      phase: { default: "investigating", enum: ["investigating", "identified", "monitoring", "resolved"] },
+      phase: { enum: ["investigating", "identified", "monitoring", "resolved"] },
       message: { ...message, "x-control": MessageInput },
       services: { type: "array", default: [], items, "x-item": { title: "Service {number}", label: "Add an affected service" } },
     },
@@ -40,14 +40,16 @@ export function updateSchema(page) {
 /**
  * Opens the dialog that publishes an update on a page.
  * @param {Item} page @param {Item} value what the form starts with @param {(update: Item) => Promise<unknown>} send
- * @param {string} [heading]
+ * @param {{heading?: string, isResolved?: boolean, subject?: string}} [options] `isResolved`: the page shows the incident as resolved
  */
-export function askForUpdate(page, value, send, heading = value.title || t("New incident")) {
+export function askForUpdate(page, value, send, { heading = value.title || t("New incident"), isResolved = false, subject } = {}) {
   // A form omits an empty list, which the API would read as "the same services as before".
-  const publish = (/** @type {Item} */ update) => send({ phase: "investigating", services: [], ...update });
-  const summary = () =>
-    page.subscriptions
-      ? t("This appears on {title} at once, and its subscribers get it by mail. A mail cannot be recalled.", page)
-      : t("This appears on {title} at once. No mail is sent.", page);
-  ask(heading, { ...updateSchema(page), "x-summary": summary }, publish, { value, button: t("Publish") });
+  const publish = (/** @type {Item} */ update) => send({ services: [], ...update });
+  const effect = page.subscriptions
+    ? t("This appears on {title} at once, and its subscribers get it by mail. A mail cannot be recalled.", page)
+    : t("This appears on {title} at once. No mail is sent.", page);
+  const summary = (/** @type {Item} */ { phase }) =>
+    isResolved && phase !== "resolved" ? `${t("The page shows this incident as resolved. Any other phase reopens it.")} ${effect}` : effect;
+  const schema = { ...updateSchema(page), "x-summary": summary };
+  ask(heading, schema, publish, { value: { phase: "investigating", ...value }, subject, button: t("Publish") });
 }

@@ -233,9 +233,60 @@ def test_invalid_input_is_rejected_with_the_name_of_its_field(site):
     assert [site.call(*request).json["field"] for request in requests.values()] == list(requests)
 
 
-def test_a_resolved_incident_names_the_pages_that_still_show_it_as_ongoing(site):
+def latest_update(site, page="acme"):
+    return site.data("GET", f"/status-pages/{page}/updates")[0]
+
+
+def test_resolving_an_incident_resolves_it_on_its_page_once(site):
     path = site.declare("sw1")
     site.data("POST", f"{path}/updates", UPDATE)
-    assert site.data("PATCH", path, {"phase": "resolved"})[0]["ongoing_on"] == ["acme"]
+    for _ in range(2):
+        site.wait(1)
+        assert site.data("PATCH", path, {"phase": "resolved", "public_message": "Fixed."})[0]["ongoing_on"] == []
+    updates = site.data("GET", "/status-pages/acme/updates")
+    assert [(update["phase"], update["message"]) for update in updates[:-1]] == [("resolved", "Fixed.")]
+
+
+def test_an_incident_that_is_resolved_without_the_right_to_publish_names_its_pages(site):
+    path = site.declare("sw1")
+    site.data("POST", f"{path}/updates", UPDATE)
+    assert site.data("PATCH", path, {"phase": "resolved"}, "scribe")[0]["ongoing_on"] == ["acme"]
     site.data("POST", f"{path}/updates", {"page": "acme", "message": "Fixed."})
     assert site.data("GET", path)[0]["ongoing_on"] == []
+
+
+def test_deleting_an_incident_never_leaves_it_ongoing_on_its_page(site):
+    path = site.declare("sw1")
+    site.data("POST", f"{path}/updates", UPDATE)
+    site.wait(1)
+    assert site.call("DELETE", path, role="scribe").status == 403
+    site.data("DELETE", path, role="admin")
+    assert latest_update(site)["phase"] == "resolved"
+
+
+def test_an_update_from_the_page_moves_the_incident_and_its_other_pages(site):
+    services = [{"business_service": "shop", "name": "Shop"}]
+    site.save("status-page", "staff", title="Staff", access="private", services=services)
+    path = site.declare("sw1")
+    [first] = site.data("POST", f"{path}/updates", UPDATE)
+    site.data("POST", f"{path}/updates", UPDATE | {"page": "staff"})
+
+    def publish_on_page(phase):
+        site.wait(1)
+        update = {"incident": first["incident"], "phase": phase, "message": "News."}
+        site.data("POST", "/status-pages/acme/updates", update)
+        return site.data("GET", path)[0]
+
+    assert (publish_on_page("resolved")["open"], latest_update(site, "staff")["phase"]) == (False, "resolved")
+    reopened = publish_on_page("monitoring")
+    assert (reopened["phase"], reopened["resolved_on"]) == ("monitoring", ["staff"])
+
+
+def test_a_resolved_public_incident_is_reopened_only_on_request(site):
+    path = site.declare("sw1")
+    site.data("POST", f"{path}/updates", UPDATE | {"phase": "resolved"})
+    site.data("PATCH", path, {"phase": "monitoring"})
+    site.wait(1)
+    assert site.call("POST", f"{path}/updates", UPDATE).json["field"] == "phase"
+    site.data("POST", f"{path}/updates", UPDATE | {"phase": "monitoring"})
+    assert site.data("GET", path)[0]["resolved_on"] == []
