@@ -17,6 +17,7 @@ import { syncThisDevice } from "./push/subscription.js";
 import { SCREENS } from "./screens.js";
 import { Dialog } from "./ui/dialog.js";
 import { FailedReadsBanner } from "./ui/failed_reads.js";
+import { useKeyboard } from "./ui/keys.js";
 import { ManualLink } from "./ui/manual_link.js";
 import { Menu } from "./ui/menu.js";
 import { Loading } from "./ui/placeholder.js";
@@ -33,6 +34,7 @@ export function Shell() {
   const state = useStore(route);
   const isPhone = useStore(phoneLayout);
   useStore(directory);
+  useKeyboard();
   const allowed = SCREENS.filter((each) => may(operation("GET", each.path)) && (!each.right || me.value?.rights.includes(each.right)));
   const open = allowed.filter(({ name }) => !allowed.some((other) => other.replaces?.includes(name)));
   const wanted = state.screen ?? "alarms";

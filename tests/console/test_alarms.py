@@ -365,3 +365,94 @@ def test_an_export_keeps_a_formula_and_a_terminal_escape_as_text(admin, site, gr
         admin.page.get_by_role("button", name="Export as CSV").click()
     [row] = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
     assert (row["Host"], row["Output"]) == (group, '\'=HYPERLINK("x"), café\\u001b[2J')
+
+
+def list_acknowledged(site, group):
+    alarms = site.web.get(f"/api/v1/alarms?search={group}&acked=true&sort=component").json["data"]
+    return [alarm["component"].removeprefix(f"{group}-") for alarm in alarms]
+
+
+def test_a_shortcut_acts_on_the_open_details_and_asks_if_others_are_selected(admin, site, group):
+    page = admin.page
+    open_alarms(site, group, 3)
+    admin.open(f"search={group}&sort=component")
+    admin.row(f"{group}-00").locator("b").click()
+    admin.press("Escape")
+    admin.row(f"{group}-01").locator("b").click()
+    page.go_back()
+    page.go_back()
+    expect(page.locator(".drawer h2")).to_contain_text(f"{group}-00")
+    admin.press("a")
+    expect(admin.status_message("Acknowledge: 1 done")).to_be_visible()
+    assert list_acknowledged(site, group) == ["00"]
+
+    admin.row(f"{group}-02").locator(".pick").click()
+    admin.press("a")
+    admin.take_picture("which-alarms")
+    page.get_by_role("dialog").get_by_role("button", name="1 selected").click()
+    eventually(lambda: list_acknowledged(site, group) == ["00", "02"])
+
+
+def test_details_stay_live_and_take_shortcuts_outside_the_search(admin, site, group):
+    open_alarms(site, group, 1)
+    admin.open(f"search={group}&state=2")
+    admin.row(group).locator("b").click()
+    site.send(check(f"{group}-00", 1, output="first change"))
+    expect(admin.page.locator(".drawer .output")).to_have_text("first change")
+    admin.press("n")
+    site.send(check(f"{group}-00", 1, output="second change"))
+    expect(admin.page.locator(".drawer .output")).to_have_text("second change")
+    admin.press("a")
+    eventually(lambda: list_acknowledged(site, group) == ["00"])
+
+
+def test_a_resolved_row_is_no_longer_selected(admin, site, group):
+    open_alarms(site, group, 2)
+    admin.open(f"search={group}")
+    admin.await_live()
+    admin.press("*")
+    expect(admin.page.get_by_role("toolbar")).to_contain_text("2 selected")
+    site.send(check(f"{group}-00", 0))
+    expect(admin.page.get_by_role("toolbar")).to_contain_text("1 selected")
+
+
+def test_u_undoes_on_the_overview(admin, site, group):
+    open_alarms(site, group, 1)
+    admin.open(f"screen=overview&search={group}")
+    admin.page.get_by_role("button", name=f"Acknowledge: {group}").click()
+    expect(admin.status_message("Acknowledge: 1 done")).to_be_visible()
+    admin.press("u")
+    eventually(lambda: list_acknowledged(site, group) == [])
+
+
+def test_a_snooze_is_replaced_after_the_dialog_has_named_it(admin, site, group):
+    open_alarms(site, group, 1)
+    site.send(check(f"{group}-00", 2) | {"event_type": "snooze", "author": "another", "duration": 86_400})
+    dialog = admin.page.get_by_role("dialog")
+    admin.open(f"search={group}&snoozed=true")
+    admin.row(group).locator("b").first.click()
+    admin.page.locator(".drawer").get_by_role("button", name="Snooze").click()
+    expect(dialog).to_contain_text("This replaces the snooze of another")
+    dialog.get_by_role("button", name="Snooze").click()
+    expect(admin.status_message("Snooze: 1 done")).to_be_visible()
+    snooze = site.web.get(f"/api/v1/alarms?search={group}").json["data"][0]["snooze"]
+    assert (snooze["author"], snooze["until"] - snooze["t"]) == ("some-admin", 3600)
+
+
+def test_a_view_is_replaced_only_on_request_and_stays_shared(admin, site, group):
+    view = {"id": group, "title": group, "screen": "alarms", "query": {"state": "1"}, "shared": True}
+    assert site.web.post("/api/v1/views", view, "admin").status == 201
+    dialog = admin.page.get_by_role("dialog")
+    admin.open("state=2")
+    admin.page.locator(".tools summary").first.click()
+    expect(admin.page.get_by_role("button", name=group, exact=True)).to_be_visible()
+    admin.page.get_by_role("button", name="Save this view").click()
+    dialog.get_by_label("Title *").fill(group)
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("You already have a view with this title")
+    dialog.get_by_label("Replace my view").check()
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_have_count(0)
+    [saved] = site.web.get(f"/api/v1/views/{group}", "admin").json["data"]
+    site.web.call("DELETE", f"/api/v1/views/{group}", "admin")
+    assert (saved["query"], saved["shared"]) == ({"state": "2"}, True)

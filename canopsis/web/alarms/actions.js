@@ -1,10 +1,12 @@
 /** Actions on alarms. The API describes them and their parameters. */
-import { getOne, post, Problem } from "../base/api.js";
+import { call, getOne, Problem } from "../base/api.js";
+import { personName } from "../base/directory.js";
 import { below, operation } from "../base/document.js";
+import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { route } from "../base/route.js";
 import { Store } from "../base/store.js";
-import { number, t, title } from "../base/text.js";
+import { brief, number, t, title } from "../base/text.js";
 import { ask } from "../forms/ask.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
@@ -13,6 +15,7 @@ import { causeOf, isFolded, leads } from "./causes/folding.js";
 import { askCause, lead } from "./causes/hand.js";
 import { findCoveredTeams } from "./covered_teams.js";
 import { askToPassOn, PASSING_ON } from "./manual_pages.js";
+import { findReplacedSnoozes } from "./model/applicability.js";
 import { makeTicket } from "./ticket.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
@@ -86,10 +89,11 @@ export async function act(action, rows, asks = false) {
   }
   const count = coveredBy(action, rows);
   const about = count > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(count) }) : action.label;
+  const subject = rows.map((row) => row._id).join();
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
   if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
   if (PASSING_ON.includes(action.name)) return askToPassOn(action, rows);
-  if (action.name === "resolve") return askToResolve(action, about, (parameters) => begin(action, rows, parameters));
+  if (action.name === "resolve") return askToResolve(action, { heading: about, subject }, (parameters) => begin(action, rows, parameters));
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
   const { event_id: _, with_followers: __, alert_fingerprint: ___, message, ...own } = action.operation.body?.properties ?? {};
   const { until_ok: untilOk, keep_if_worse: keepIfWorse, ...others } = own;
@@ -112,7 +116,16 @@ export async function act(action, rows, asks = false) {
     await send({}).catch(complain);
     return;
   }
-  ask(about, { ...action.operation.body, properties, ...(teams && { "x-summary": () => teams.summary }) }, send, { button: action.label });
+  const replaced = describeReplacedSnoozes(action, rows);
+  const summary = () => (teams || replaced) && html`${replaced && html`<p>${replaced}</p>`}${teams?.summary}`;
+  ask(about, { ...action.operation.body, properties, "x-summary": summary }, send, { subject, button: action.label });
+}
+
+/** @param {Action} action @param {any[]} rows */
+function describeReplacedSnoozes(action, rows) {
+  const snoozes = findReplacedSnoozes(action.name, rows);
+  if (snoozes.length > 1) return t("This replaces {count} earlier snoozes.", { count: snoozes.length });
+  return snoozes.map(({ author, until }) => t("This replaces the snooze of {name}, which ends: {time}.", { name: personName(author), time: brief(until) }))[0];
 }
 
 /**
@@ -142,14 +155,14 @@ export async function actOnProblem(action, { alarm_id: id }) {
  */
 export function actOnAlert(action, row, alert) {
   const send = (/** @type {Record<string, any>} */ parameters) => start(action, [row], { alarm_ids: [row._id], parameters: { ...parameters, alert_fingerprint: alert.id } });
-  if (action.name === "resolve") askToResolve(action, t("Resolve: {text}", { text: alert.output }), send);
+  if (action.name === "resolve") askToResolve(action, { heading: t("Resolve: {text}", { text: alert.output }), subject: row._id }, send);
   else send({}).catch(complain);
 }
 
-/** @param {Action} action @param {string} heading @param {(parameters: Record<string, any>) => Promise<void>} send */
-function askToResolve(action, heading, send) {
+/** @param {Action} action @param {{heading: string, subject: string}} dialog @param {(parameters: Record<string, any>) => Promise<void>} send */
+function askToResolve(action, { heading, subject }, send) {
   const warning = () => t("This cannot be undone. If the source reports the problem again, it is new and pages again.");
-  ask(heading, { type: "object", properties: { message: action.operation?.body?.properties?.message }, "x-summary": warning }, send, { button: action.label });
+  ask(heading, { type: "object", properties: { message: action.operation?.body?.properties?.message }, "x-summary": warning }, send, { subject, button: action.label });
 }
 
 /** @param {Action} action @param {Row[]} rows */
@@ -175,7 +188,7 @@ async function begin(action, rows, parameters) {
 
 /** @param {Action} action @param {Row[]} rows those that the reader knows of @param {Record<string, any>} body */
 async function start(action, rows, body) {
-  const [task] = (await post(MANY, { action: action.name, ...body })).data;
+  const [task] = (await call("POST", MANY, { body: { action: action.name, ...body }, keyField: "task_id" })).data;
   watch(action, task).then((ended) => report(action, rows, task.alarm_ids ?? body.alarm_ids, ended, body.parameters?.alert_fingerprint), complain);
 }
 
@@ -195,7 +208,9 @@ async function watch(action, task) {
 /** @param {Action} action @param {Row[]} rows @param {string[]} ids of all alarms of the task @param {any} task @param {string} [alertId] */
 function report(action, rows, ids, task, alertId) {
   const failed = new Map(task.failures.map((/** @type {any} */ each) => [each.alarm_id, each.reason]));
-  const back = actions().find((each) => each.name === action.undo);
+  // Ending a snooze would not bring back the one that it has replaced.
+  const isReplacement = findReplacedSnoozes(action.name, /** @type {any[]} */ (rows)).length > 0;
+  const back = isReplacement ? undefined : actions().find((each) => each.name === action.undo);
   const done = ids.filter((id) => !failed.has(id));
   const text = t(task.failed ? "{action}: {count} done, {failed} failed" : "{action}: {count} done", { action: action.label, count: task.applied, failed: number(task.failed) });
   finishedActions.set(finishedActions.value + 1);

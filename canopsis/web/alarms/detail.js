@@ -18,8 +18,8 @@ import { complain } from "../ui/toast.js";
 import { PagedInWords } from "../why/findings.js";
 import { ProblemState } from "../why/problem_state.js";
 import { useExplanation, Why } from "../why/section.js";
-import { act, actions, isMissing } from "./actions.js";
-import { Alerts } from "./alerts.js";
+import { act, actions, finishedActions, isMissing } from "./actions.js";
+import { Alerts, EndedAlerts } from "./alerts.js";
 import { HiddenCause } from "./causes/hidden_cause.js";
 import { InDetails } from "./causes/parts.js";
 import { asItFailed, marks } from "./columns.js";
@@ -27,6 +27,7 @@ import { infosOf, reader, titleOf } from "./fields.js";
 import { translateMessage } from "./history_texts.js";
 import { PASSING_ON } from "./manual_pages.js";
 import { Explained, ToWindow } from "./marks.js";
+import { isApplicable } from "./model/applicability.js";
 import { hostLabel, outputText, serviceLabel } from "./naming.js";
 
 /** @typedef {import("./list.js").Row} Row */
@@ -40,13 +41,14 @@ const MARKED = [2, 3, 5];
 /** Steps that end an operator's mark. A worse state adds them, with the reason as their message. */
 const ENDINGS = ["ackremove", "unsnooze", "uncancel"];
 const PLOTS = 4;
+const REFRESH_MS = 3000;
 /** Actions that have a button, the main one first. The others are in a menu. */
 const BUTTONS = ["ack", "snooze", "assign"];
 /** Actions that stand beside the cause of a follower. */
 const OF_FOLLOWERS = ["lead", "ungroup"];
 
-/** @param {{id: string, row: Row | undefined, gone: boolean, followers?: Row[]}} props `row` is the alarm in the list, if it is there: when it changes or is `gone`, so does this */
-export function Detail({ id, row, gone, followers = [] }) {
+/** @param {{id: string, row: Row | undefined, gone: boolean, followers?: Row[], onLoad: (alarm: Row) => void}} props `row` is the alarm in the list, if it is there: when it changes or is `gone`, so does this */
+export function Detail({ id, row, gone, followers = [], onLoad }) {
   const [alarm, setAlarm] = useState(/** @type {Row | null} */ (null));
   const [missing, setMissing] = useState(false);
   useEffect(() => {
@@ -54,8 +56,12 @@ export function Detail({ id, row, gone, followers = [] }) {
     const failed = (/** @type {unknown} */ error) => {
       if (!ending.signal.aborted) setMissing(isMissing(error));
     };
-    getOne(`/api/v1/alarms/${encodeURIComponent(id)}`, ending.signal).then((found) => (setAlarm(found), setMissing(false)), failed);
-    return () => ending.abort();
+    const load = () => getOne(`/api/v1/alarms/${encodeURIComponent(id)}`, ending.signal).then((found) => (setAlarm(found), onLoad(found), setMissing(false)), failed);
+    load();
+    // The list's stream reports only the alarms that its search finds.
+    const timer = row && !gone ? 0 : setInterval(() => document.hidden || load(), REFRESH_MS);
+    const stopWatching = finishedActions.watch(() => timer && load());
+    return () => (clearInterval(timer), stopWatching(), ending.abort());
   }, [id, row?.rev, gone]);
   const known = alarm?._id === id ? alarm : row;
   return html`<aside class="drawer" aria-label=${t("Details")}>
@@ -84,6 +90,7 @@ function Known({ alarm }) {
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
     ${alarm.open && alarm.ack && alarm.ack_expires && html`<p class="explained">${t("The acknowledgement expires: {time}.", { time: brief(alarm.ack_expires) })}</p>`}
     <${Alerts} alarm=${alarm} explanation=${explanation} />
+    <${EndedAlerts} alerts=${explanation?.ended_alerts ?? []} />
     <${AlarmRunbooks} alarm=${alarm} />
     <${RecentChanges} alarm=${alarm} />
     <${Affected} subject=${alarm} />
@@ -104,14 +111,7 @@ function Known({ alarm }) {
  * @param {{alarm: Row}} props
  */
 function Buttons({ alarm }) {
-  // Followers may have come since an action on their cause.
-  const again = Boolean(alarm.followers);
-  const ackedWithCause = Boolean(alarm.with_cause?.includes("ack"));
-  const hasMark = (/** @type {string} */ kind) => Boolean(alarm[kind] || alarm.alerts?.some((/** @type {any} */ alert) => alert.marks?.some((/** @type {any} */ mark) => mark.kind === kind)));
-  const makesSense = (/** @type {string} */ name) => ({
-    ack: !alarm.ack || again || ackedWithCause || alarm.paged_at >= alarm.ack.t, ackremove: hasMark("ack"), snooze: !alarm.snooze || again, unsnooze: hasMark("snooze"), cancel: !alarm.cancel || again, uncancel: hasMark("cancel"),
-    unassign: !!alarm.assignee,
-  })[name] ?? true;
+  const makesSense = (/** @type {string} */ name) => isApplicable(name, /** @type {any} */ (alarm));
   const all = actions().filter((each) => !OF_FOLLOWERS.includes(each.name));
   const others = all.filter((each) => !BUTTONS.includes(each.name) && makesSense(each.name));
   const button = (/** @type {import("./actions.js").Action} */ each) => html`<button key=${each.name} class=${each.name === BUTTONS[0] ? "main" : ""} disabled=${!makesSense(each.name)}
@@ -149,7 +149,7 @@ const isMark = ({ type, value }) => type.startsWith("status") && MARKED.includes
  * Tells whether a step has a line of its own, whatever else its event did.
  * @param {Step} step
  */
-const standsAlone = (step) => isMark(step) || ENDINGS.includes(step.type) || [...PLANNED, "activate", "resume", "newalert", "alertend", "resolve"].includes(step.type);
+const standsAlone = (step) => isMark(step) || ENDINGS.includes(step.type) || [...PLANNED, "activate", "resume", "newalert", "alertend", "alertack", "alertsnooze", "resolve"].includes(step.type);
 
 /** @param {Step[]} steps */
 function grouped(steps) {

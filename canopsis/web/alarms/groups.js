@@ -68,7 +68,7 @@ export function linesOf(rows, { places, gone, closed, folds }) {
 
 /**
  * @param {{group: Group, place: number, top: number, list: import("./list.js").AlarmList,
- *   selection: import("./selection.js").Selection}} props
+ *   selection: import("./model/selection.js").Selection}} props
  */
 export function Heading({ group, place, top, list, selection }) {
   const { value, ids, state, unhandled } = group;

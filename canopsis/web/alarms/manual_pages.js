@@ -33,7 +33,10 @@ export function askToPassOn({ name, label }, [alarm, ...others]) {
   }
   const message = { type: "string", description: t("A note for whoever is paged.") };
   const schema = name === "page" ? { properties: { to: recipientsField(), message }, required: ["to"] } : { properties: { message } };
-  ask(label, schema, (body) => sendPage(`/api/v1/alarms/${encodeURIComponent(alarm._id)}/${name}`, body), { button: t("Send the page") });
+  ask(label, schema, (body) => sendPage(`/api/v1/alarms/${encodeURIComponent(alarm._id)}/${name}`, body), {
+    subject: alarm._id,
+    button: t("Send the page"),
+  });
 }
 
 /** A button that opens an alarm in order to page somebody. */

@@ -20,7 +20,7 @@ import { UnnotifiedTag } from "./unnotified.js";
 const SPARE = 6;
 const MINUTE = 30_000;
 
-/** @param {{list: import("./list.js").AlarmList, selection: import("./selection.js").Selection, columns: Column[], sort: string, dense: boolean}} props */
+/** @param {{list: import("./list.js").AlarmList, selection: import("./model/selection.js").Selection, columns: Column[], sort: string, dense: boolean}} props */
 export function Rows({ list, selection, columns, sort, dense }) {
   useStore(list);
   const rows = list.lines;
@@ -41,18 +41,18 @@ export function Rows({ list, selection, columns, sort, dense }) {
     addEventListener("scroll", measure);
     return () => (watcher.disconnect(), removeEventListener("scroll", measure));
   }, [dense]);
-  useLayoutEffect(() => reveal(box.current, selection.place, view.row), [selection.at]);
+  useLayoutEffect(() => reveal(box.current, selection.cursorLine, view.row), [selection.cursor]);
 
   const first = Math.max(0, Math.floor(view.top / view.row) - SPARE);
   const last = Math.min(rows.length, Math.ceil((view.top + view.height) / view.row) + SPARE);
   return html`<div class="rows ${dense ? "dense" : ""}" role="grid" tabindex="0" aria-label=${t("Alarms")} aria-multiselectable="true"
-      aria-rowcount=${rows.length + 1} aria-activedescendant=${selection.place >= first && selection.place < last ? `row-${selection.at}` : undefined}
+      aria-rowcount=${rows.length + 1} aria-activedescendant=${selection.cursorLine >= first && selection.cursorLine < last ? `row-${selection.cursor}` : undefined}
       ref=${box} style=${{ "--layout": layoutOf(columns) }} onScroll=${() => setView(measured(box.current))}
       onPointerMove=${() => list.hold("pointer")} onPointerDown=${() => list.hold("pointer")} onPointerLeave=${(/** @type {PointerEvent} */ event) => event.pointerType === "touch" || list.release("pointer")}>
     <${Head} columns=${columns} sort=${sort} />
     <div class="sizer" role="rowgroup" style=${{ height: `${rows.length * view.row}px` }}>
       ${rows.slice(first, last).map((line, at) => isRow(line) ? html`<${Line} key=${line._id} alarm=${line} place=${first + at} top=${(first + at) * view.row} columns=${columns}
-        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.hasLeft(line)} list=${list} selection=${selection} />`
+        chosen=${chosen.has(line._id)} at=${selection.cursor === line._id} gone=${list.hasLeft(line)} list=${list} selection=${selection} />`
         : html`<${Heading} key=${`group ${line.value}`} group=${line} place=${first + at} top=${(first + at) * view.row} list=${list} selection=${selection} />`)}
     </div>
   </div>`;
@@ -99,7 +99,7 @@ function Head({ columns, sort }) {
 
 /**
  * @param {{alarm: Row, place: number, top: number, columns: Column[], chosen: boolean, at: boolean, gone: boolean,
- *   list: import("./list.js").AlarmList, selection: import("./selection.js").Selection}} props
+ *   list: import("./list.js").AlarmList, selection: import("./model/selection.js").Selection}} props
  */
 function Line({ alarm, place, top, columns, chosen, at, gone, list, selection }) {
   const shown = !alarm.open ? asItFailed(alarm) : list.folds && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
@@ -115,9 +115,9 @@ function Line({ alarm, place, top, columns, chosen, at, gone, list, selection })
   };
   const names = [STATES[shown.state], isInside && "inside", chosen && "chosen", at && "at", gone && "gone", isHandled && "handled"];
   const press = (/** @type {MouseEvent} */ event) => {
-    if (event.shiftKey) return selection.reach(alarm._id);
+    if (event.shiftKey) return selection.extendTo(alarm._id);
     if (event.ctrlKey || event.metaKey || /** @type {HTMLElement} */ (event.target).closest(".pick")) return selection.toggle(alarm._id);
-    selection.go(alarm._id);
+    selection.moveCursor(alarm._id);
     return change({ item: alarm._id }, { replace: Boolean(route.value.item) });
   };
   return html`<div id="row-${alarm._id}" class="row ${names.filter(Boolean).join(" ")}" role="row" aria-rowindex=${place + 2} aria-selected=${chosen}

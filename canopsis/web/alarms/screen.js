@@ -1,7 +1,7 @@
 /** The screen of alarms. */
 import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
-import { html, useEffect, useMemo, useState } from "../base/html.js";
+import { html, useEffect, useLayoutEffect, useMemo, useState } from "../base/html.js";
 import { me } from "../base/me.js";
 import { prefer, prefs } from "../base/prefs.js";
 import { change, filterBy, filterOf, route } from "../base/route.js";
@@ -25,13 +25,13 @@ import { counted, Facets } from "./facets.js";
 import { INFO, infosOf } from "./fields.js";
 import { GroupBy } from "./groups.js";
 import { Handover } from "./handover.js";
-import { shortcuts } from "./keys.js";
+import { selectAll, shortcuts } from "./keys.js";
 import { Columns } from "./layout.js";
 import { AlarmList, isOwn, OWN, USUAL } from "./list.js";
 import { Live, MOST } from "./live.js";
 import { alertOf, choose } from "./notice.js";
 import { Rows } from "./rows.js";
-import { Selection } from "./selection.js";
+import { Selection } from "./model/selection.js";
 import { Summary } from "./summary.js";
 import { UnnotifiedBanner } from "./unnotified.js";
 import { isDense, Views } from "./views.js";
@@ -53,7 +53,7 @@ export function Alarms() {
     const hasScope = Boolean(me.value?.bounded.includes("alarms:read"));
     list.standsIn = (filter.unhandled === "true" || hasScope) && !filter.cause;
     list.begin(sort);
-    selection.none();
+    selection.clear();
     const live = new Live(list, JSON.parse(asked));
     live.start();
     return () => live.stop();
@@ -76,6 +76,11 @@ export function Alarms() {
     const stop = list.tally.watch(() => screenCount.set(list.isPlain && list.tally.value ? countProblems(list.tally.value) : null));
     return () => (stop(), screenCount.set(null));
   }, []);
+  useLayoutEffect(() => {
+    const follow = () => selection.setOpened(route.value.item ?? "");
+    follow();
+    return route.watch(follow);
+  }, []);
   useKeys(() => shortcuts(list, selection));
 
   const columns = chosen(state.columns);
@@ -94,7 +99,7 @@ export function Alarms() {
       </div>
       <${Chosen} list=${list} selection=${selection} />
     </section>
-    ${state.item && html`<${Opened} list=${list} id=${state.item} />`}
+    ${state.item && html`<${Opened} list=${list} selection=${selection} id=${state.item} />`}
   </main>`;
 }
 
@@ -190,15 +195,15 @@ function Chosen({ list, selection }) {
   const all = list.folds ? list.gather(rows).heads : rows;
   return html`<div class="chosen" role="toolbar" aria-label=${t("Actions")}>
     <b>${t("{count} selected", { count: size })}</b>
-    ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selection.all()}>${t("Select all {count}", { count: number(all.length) })}</button>`}
-    ${actions().filter((each) => each.key || ["resolve", "ackremove"].includes(each.name)).map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.rows, event.shiftKey)}>${each.label}</button>`)}
-    <button class="quiet" aria-label=${t("Clear the selection")} onClick=${() => selection.none()}>✕</button>
+    ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selectAll(selection)}>${t("Select all {count}", { count: number(all.length) })}</button>`}
+    ${actions().filter((each) => each.key || ["resolve", "ackremove"].includes(each.name)).map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.selectedAlarms, event.shiftKey)}>${each.label}</button>`)}
+    <button class="quiet" aria-label=${t("Clear the selection")} onClick=${() => selection.clear()}>✕</button>
   </div>`;
 }
 
-/** @param {{list: AlarmList, id: string}} props */
-function Opened({ list, id }) {
+/** @param {{list: AlarmList, selection: Selection, id: string}} props */
+function Opened({ list, selection, id }) {
   useStore(list);
   const followers = list.known.has(id) ? [] : list.value.filter((row) => causeOf(row) === id && !list.gone.has(row._id));
-  return html`<${Detail} id=${id} followers=${followers} row=${list.known.get(id)} gone=${list.gone.has(id)} />`;
+  return html`<${Detail} id=${id} followers=${followers} row=${list.known.get(id)} gone=${list.gone.has(id)} onLoad=${(/** @type {any} */ alarm) => selection.setLoadedAlarm(alarm)} />`;
 }

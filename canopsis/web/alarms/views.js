@@ -1,5 +1,5 @@
 /** Saved views: filter, order, groups, columns and row height. */
-import { call, get, post } from "../base/api.js";
+import { call, get, post, Problem } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect } from "../base/html.js";
 import { may, me } from "../base/me.js";
@@ -8,6 +8,7 @@ import { filterOf, route, show } from "../base/route.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
+import { same } from "../forms/value.js";
 import { download } from "../ui/copy.js";
 import { readTextFiles } from "../ui/encoding.js";
 import { Menu } from "../ui/menu.js";
@@ -64,25 +65,42 @@ export const isDense = (state) => (state.dense ? state.dense === "1" : prefs.val
 /** @param {View} view */
 const isOwn = (view) => view.owner === me.value?.name || (!onSite() && prefs.value.views.includes(view));
 
+/** @param {string} title */
+const findOwn = (title) => views.value.find((each) => each.title === title.trim() && isOwn(each));
+
 /**
- * Keeps a view; one of the reader's own with the same title gives way.
- * @param {Omit<View, "id">} view
+ * Saves a new view, or replaces one. A replaced view stays shared, and stays the start of its roles.
+ * @param {Omit<View, "id">} view @param {View} [replaced]
  */
-async function keep(view) {
-  const before = views.value.find((each) => each.title === view.title && isOwn(each));
+async function keep(view, replaced) {
   const { title, query, layout, shared = false, start = [] } = view;
   const kept = { title, query, layout };
-  if (!onSite()) prefer({ views: [...prefs.value.views.filter((each) => each !== before), { id: `${Date.now()}`, ...kept }] });
-  else if (before) await call("PUT", placeOf(`${PATH}/{id}`, before.id), { body: { ...kept, screen: SCREEN, shared, start } });
+  if (!onSite()) prefer({ views: [...prefs.value.views.filter((each) => each !== replaced), { id: `${Date.now()} ${title}`, ...kept }] });
+  else if (replaced) await call("PUT", placeOf(`${PATH}/{id}`, replaced.id), { body: { ...kept, screen: SCREEN, shared: replaced.shared, start: replaced.start } });
   else await post(PATH, { ...kept, screen: SCREEN, shared, start });
   await load();
 }
 
 /** @param {Record<string, any>} given */
 const save = (given) => {
+  const replaced = findOwn(given.title);
+  if (replaced && !given.replaces) throw new Problem(0, { field: "title", detail: t("You already have a view with this title. Choose another title, or tick the box.") });
   const { columns = "", by = "" } = route.value;
-  return keep({ title: given.title, shared: given.shared, start: given.start, query: filterOf(route.value), layout: { columns, by, dense: isDense(route.value) ? "1" : "0" } });
+  return keep({ title: given.title.trim(), shared: given.shared, start: given.start, query: filterOf(route.value), layout: { columns, by, dense: isDense(route.value) ? "1" : "0" } }, replaced);
 };
+
+/**
+ * Adds an imported view. If another one has its title, it gets a number; if an equal one is there, it is skipped.
+ * @param {View} view
+ */
+async function addImported(view) {
+  for (let number = 1; ; number++) {
+    const title = number > 1 ? `${view.title} (${number})` : String(view.title ?? "");
+    const existing = findOwn(title);
+    if (!existing) return keep({ ...view, title });
+    if (same(stateOf(existing), stateOf(view))) return undefined;
+  }
+}
 
 const exportAll = () => download("canopsis-views.json", JSON.stringify({ views: views.value.filter(isOwn) }, null, 2));
 
@@ -103,7 +121,7 @@ async function importAll(event) {
   const [file] = await readTextFiles(chosen);
   if (!file) return;
   const found = await viewsIn(file);
-  for (const each of found) await keep(each);
+  for (const each of found) await addImported(each);
   say({ text: t("{count} view imported|{count} views imported", { count: found.length }) });
 }
 
@@ -112,6 +130,7 @@ async function remove(view) {
   if (onSite()) await call("DELETE", placeOf(`${PATH}/{id}`, view.id));
   else prefer({ views: prefs.value.views.filter((each) => each.id !== view.id) });
   await load();
+  if (!view.shared) say({ text: t("View deleted: {title}", { title: view.title }), undo: () => void keep(view).catch(complain) });
 }
 
 /** @param {View} view */
@@ -119,9 +138,12 @@ const askToRemove = (view) =>
   view.shared ? confirm(t("Delete {id}?", { id: view.title }), () => remove(view), { text: t("This view is shared. Everybody loses it.") }) : remove(view).catch(complain);
 
 const askName = () => {
-  const shared = { type: "boolean", default: false, description: t("Visible to everyone.") };
-  const start = { type: "array", items: { type: "string" }, description: t("Roles that start with this view, one per line. The view must be shared.") };
-  const properties = { title: { type: "string" }, ...(onSite() ? { shared } : {}), ...(may(operation("PUT", pathOfOne("/api/v1/roles"))) ? { start } : {}) };
+  const isTaken = (/** @type {Record<string, any>} */ drafts) => Boolean(findOwn(drafts.title.given));
+  const ifNew = { "x-if": (/** @type {Record<string, any>} */ drafts) => !isTaken(drafts) };
+  const replaces = { type: "boolean", default: false, "x-if": isTaken, title: "Replace my view with this title", description: t("Its search and columns are lost. If it is shared, it stays shared.") };
+  const shared = { ...ifNew, type: "boolean", default: false, description: t("Visible to everyone.") };
+  const start = { ...ifNew, type: "array", items: { type: "string" }, description: t("Roles that start with this view, one per line. The view must be shared.") };
+  const properties = { title: { type: "string" }, replaces, ...(onSite() ? { shared } : {}), ...(may(operation("PUT", pathOfOne("/api/v1/roles"))) ? { start } : {}) };
   ask(t("Save this view"), { properties, required: ["title"] }, save, { button: t("Save") });
 };
 

@@ -14,7 +14,7 @@ import { useKeys } from "../ui/keys.js";
 import { Empty, NoMatch, NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
 import { loadProgress } from "../ui/setup_progress.js";
-import { complain, say, undo } from "../ui/toast.js";
+import { complain, say } from "../ui/toast.js";
 import { testSavedItem, withTestChoice } from "./connection_test.js";
 import { ExportButton, loadAll } from "./csv.js";
 import { formOf } from "./rules.js";
@@ -52,7 +52,7 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn,
     setLonger({ first, page: { ...next, data: [...before.data, ...next.data] } });
   };
   const saved = () => (again(), changed?.(), loadProgress());
-  useKeys(() => [{ key: "u", label: t("Undo"), act: undo }, { key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
+  useKeys(() => [{ key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
 
   const isSearched = Object.entries(filter).some(([field, value]) => value !== screen.filter?.[field]);
   const one = pathOfOne(path);

@@ -4,6 +4,7 @@ import { prefer, prefs } from "../base/prefs.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { open } from "./dialog.js";
+import { undo } from "./toast.js";
 
 /** @typedef {{key: string, label: string, act: () => unknown}} Shortcut */
 
@@ -11,12 +12,16 @@ import { open } from "./dialog.js";
 const SIGNS = { ArrowDown: "j", ArrowUp: "k" };
 
 /**
- * Those that every list has.
+ * Those that every screen has.
  * @returns {Shortcut[]}
  */
 const common = () => [
   { key: "/", label: t("Search"), act: () => /** @type {HTMLElement | null} */ (document.querySelector(".search input"))?.focus() },
+  { key: "u", label: t("Undo"), act: undo },
 ];
+
+/** @type {Set<() => Shortcut[]>} the shortcuts of what is on the screen */
+const providers = new Set();
 
 /**
  * Has keys work while a screen is shown; `?` shows them.
@@ -24,7 +29,15 @@ const common = () => [
  */
 export function useKeys(own) {
   useEffect(() => {
-    const all = () => [...own(), ...common()];
+    providers.add(own);
+    return () => void providers.delete(own);
+  }, []);
+}
+
+/** Listens to the keyboard. The shell calls it. */
+export function useKeyboard() {
+  useEffect(() => {
+    const all = () => [...providers, common].flatMap((provide) => provide());
     const press = (/** @type {KeyboardEvent} */ event) => {
       const key = SIGNS[event.key] ?? event.key;
       if (isTaken(event) || prefs.value.keysOff.includes(key)) return;

@@ -25,7 +25,7 @@ export function askCause(title, rows, send) {
     : { type: "string", description: t("The name of the alarm that is the cause, such as K7QX-27AB.") };
   const others = (/** @type {string} */ id) => (rows.length > 1 ? rows.filter((row) => row._id !== id) : rows);
   const properties = { cause, message: { type: "string", default: "" } };
-  ask(title, { properties, required: ["cause"] }, (given) => send(others(given.cause), given), { button: t("Group") });
+  ask(title, { properties, required: ["cause"] }, (given) => send(others(given.cause), given), { subject: rows.map((row) => row._id).join(), button: t("Group") });
 }
 
 /** @param {Row} alarm a follower */
