@@ -16,6 +16,7 @@ from canopsis.api.http.body import read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.fields import RoleId
 from canopsis.core.structs import HIDDEN
@@ -109,6 +110,9 @@ def _updated_user(sent: UserAccount, old: User | None) -> User:
         allowed = f"no password: the provider {user.source} manages the password of {user.name}"
         problem = f"the provider {user.source} manages the password of {user.name}"
         raise InputError("password", HIDDEN, allowed, problem=problem, advice="Change it there")
+    # An address that a provider or an earlier release has stored must not block other changes.
+    if sent.mail not in ("", user.mail) and not ADDRESS.fullmatch(sent.mail):
+        raise InputError("mail", sent.mail, "a mail address such as ann@example.org")
     facts = {"roles": sent.roles, "enabled": sent.enabled, "full_name": sent.full_name, "mail": sent.mail}
     return msgspec.structs.replace(user, **facts, password=sent.password or user.password)
 
