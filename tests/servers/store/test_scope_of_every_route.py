@@ -226,6 +226,8 @@ def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
             body = {"hosts": ["web1"]} | PERIOD
         if "members" in fields and "needs" in fields:
             body = {"members": [{"entity": "web1"}]}
+        if "with_later" in fields:
+            body = {"start": PERIOD["start"]}
         if "counts_as" in fields:
             body = {"reason": "r"} | PERIOD
         for url in urls_of(path, foreign_ids):
