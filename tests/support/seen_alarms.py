@@ -23,7 +23,7 @@ _BATCH_SIZE = 200
 def store_alarms(db: Store, alerts: Iterable[Mapping[str, str]], at: float, *, resolved: bool = True):
     """Pass alerts through the stored configuration. Those of one host and name share an alarm."""
     site = VersionPair(paging_effect.read_config(db, ConfigDraft()), ConfigDraft(), at).before.configuration
-    for batch in batched(alerts, _BATCH_SIZE, strict=False):
+    for number, batch in enumerate(batched(alerts, _BATCH_SIZE, strict=False)):
         worker = SimulatedWorker(site, lambda _entity_id: StoredEntity())
         samples = [SampleAlert(labels={"severity": "critical"} | dict(labels)) for labels in batch]
         updates = []
@@ -35,7 +35,9 @@ def store_alarms(db: Store, alerts: Iterable[Mapping[str, str]], at: float, *, r
                 worker.apply(structs.replace(event, event_id=new_id(at), state=0, timestamp=at + 60), at + 60)
             )
         _insert_alarms(db, updates, resolved_at=at + 400 if resolved else None)
-        db[event_log.COLLECTION].insert_many([insert.document for insert in event_log.inserts(logged, {}, at)])
+        # The ids of batches that arrive in the same millisecond can collide.
+        inserts = event_log.inserts(logged, {}, at + number / 100)
+        db[event_log.COLLECTION].insert_many([insert.document for insert in inserts])
 
 
 def _insert_alarms(db: Store, updates: Iterable[AlarmUpdate], resolved_at: float | None):
