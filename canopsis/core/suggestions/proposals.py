@@ -76,7 +76,7 @@ def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) ->
 
 
 def replay_proposals(proposals: Sequence[Proposal], replayer: RuleReplayer) -> list[Suggestion]:
-    """Return the proposals that would have silenced an alarm, those that save the most pages first."""
+    """Return the proposals that may have silenced an alarm, those that save the most pages first."""
     limit = max(MIN_REPLAYED, MAX_REPLAYED // max(1, len(proposals)))
     suggestions = [
         Suggestion(
@@ -89,7 +89,13 @@ def replay_proposals(proposals: Sequence[Proposal], replayer: RuleReplayer) -> l
         )
         for proposal in proposals
     ]
-    return sorted((suggestion for suggestion in suggestions if suggestion.replay.silenced), key=_rank)
+    return sorted(filter(_may_be_useful, suggestions), key=_rank)
+
+
+def _may_be_useful(suggestion: Suggestion) -> bool:
+    """A replay of only the newest alarms cannot show that a proposal is useless."""
+    replay = suggestion.replay
+    return bool(replay.silenced) or replay.replayed < replay.concerned
 
 
 def _rank(suggestion: Suggestion) -> tuple[float, float, str]:
