@@ -8,12 +8,14 @@ import json
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import UTC, datetime
 from functools import partial
 from itertools import batched
 from math import inf
 from random import Random
+from statistics import mean
 from typing import Any
 
 import msgspec
@@ -114,14 +116,31 @@ def fill(db: Store, count: int) -> None:
 
 def measure_cpu(db: Store) -> dict[str, Any]:
     job = ReplayJob(db, ReplayOrder("benchmark", Period(time.time() - 30 * DAY, time.time()), [parse_item(DRAFT)]))
-    started = time.process_time()
+    started = time.thread_time()
     result, _ = job.run()
     return {
         "alarms": result.alarms,
         "pages before": sum(recipient.before.pages for recipient in result.recipients),
         "pages after": sum(recipient.after.pages for recipient in result.recipients),
-        "CPU, s": time.process_time() - started,
+        "CPU, s": time.thread_time() - started,
     }
+
+
+def compare_cpu(site: Site, count: int) -> list[dict[str, Any]]:
+    """Repeat the small replay while the large one runs, because the speed of a shared machine varies over minutes."""
+    with client.opened(site.store) as large, ThreadPoolExecutor(1) as pool:
+        small = large.client[f"{large.name}-small"]
+        for db, size in ((small, count // 10), (large, count)):
+            migrations.ensure(db)
+            fill(db, size)
+        large_run = pool.submit(measure_cpu, large)
+        small_runs = [measure_cpu(small)]
+        while not large_run.done():
+            small_runs.append(measure_cpu(small))
+    # The last one has partly run alone.
+    seconds = mean(run["CPU, s"] for run in small_runs[:-1] or small_runs)
+    rows = [small_runs[0] | {"CPU, s": seconds}, large_run.result()]
+    return [row | {"÷ the first": row["CPU, s"] / seconds} for row in rows]
 
 
 def measure_pages(site: Site, count: int, pages: int) -> list[dict[str, Any]]:
@@ -156,14 +175,8 @@ def main() -> int:
     parser.add_argument("--pages", type=int, default=20, help="live pages in each measurement; 0 skips them")
     arguments = parser.parse_args()
     with own_servers() as servers:
-        site, rows = for_web(servers), []
-        for count in (arguments.alarms // 10, arguments.alarms):
-            with client.opened(site.store) as db:
-                db.client.drop_database(db.name)
-                migrations.ensure(db)
-                fill(db, count)
-                rows.append(measure_cpu(db))
-        print(table([row | {"÷ the first": row["CPU, s"] / rows[0]["CPU, s"]} for row in rows]), flush=True)
+        site = for_web(servers)
+        print(table(compare_cpu(site, arguments.alarms)), flush=True)
         if not arguments.pages:
             return 0
         rows = measure_pages(site, arguments.alarms, arguments.pages)
