@@ -52,7 +52,6 @@ class DocumentedKey:
             "default": self.key.default,
             "required": self.key.default is None,
             "secret": self.key.secret,
-            "since": self.key.since,
         }
 
 
@@ -86,8 +85,7 @@ def explain(entry: DocumentedKey) -> str:
             f"{key.name}   etc/{entry.file.name} [{entry.section}]",
             f"  {key.doc}",
             f"  allowed: {key.kind.allowed}",
-            f"  default: {_default(key)}",
-            f"  since:   {key.since}" + ("   (a secret)" if key.secret else ""),
+            f"  default: {_default(key)}" + ("   (a secret)" if key.secret else ""),
         )
     )
 
@@ -170,8 +168,8 @@ def _readers(file: File) -> str:
 
 
 def _table(keys: tuple[Key, ...]) -> str:
-    rows = ["| key | meaning | allowed | default | since |", "|---|---|---|---|---|"]
-    rows += (f"| `{k.name}` | {k.doc} | {k.kind.allowed} | {_default(k, '`')} | {k.since} |" for k in keys)
+    rows = ["| key | meaning | allowed | default |", "|---|---|---|---|"]
+    rows += (f"| `{k.name}` | {k.doc} | {k.kind.allowed} | {_default(k, '`')} |" for k in keys)
     return "\n".join(rows) + "\n"
 
 

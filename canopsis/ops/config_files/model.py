@@ -43,7 +43,6 @@ class Key:
     doc: str
     secret: bool = False
     field: str = ""
-    since: str = "1.0"
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,7 +55,6 @@ def test_every_key_is_explained():
         assert entry.key.doc.endswith("."), entry
         assert "|" not in entry.key.doc
         assert "|" not in entry.key.kind.allowed
-        assert entry.key.since
 
 
 def test_exactly_the_credential_settings_are_marked_as_secret():
@@ -121,7 +120,6 @@ def test_explain_shows_the_location_description_and_default_of_a_key():
         "  Number of queues that share the entities; fixed when the site is created.",
         "  allowed: a whole number from 1 to 256",
         "  default: 8",
-        "  since:   1.0",
     ]
     (secret,) = explain.find("authkey")
     assert "default: none (required)" in explain.explain(secret)
