@@ -213,7 +213,7 @@ class TestBusinessServices:
 
     def test_the_recovery_of_a_member_is_not_reported_as_critical(self):
         received = play(*self.FAILURE, *self.RECOVERY, **self.site(Rule("all", ("rota:ops",))))
-        assert received[1] == (60, ALICE, "OK db sql")
+        assert received[1:] == [(61, ALICE, "Resolved: db sql. All 2 related alarms have cleared.")]
 
     @pytest.mark.parametrize("acknowledged_at", [3, MINUTE])
     def test_the_team_of_the_business_services_is_paged_once(self, acknowledged_at):
