@@ -58,4 +58,4 @@ def test_a_stalled_response_times_out(admin):
         with page.expect_response(lambda answer: answer.headers.get("content-length") == "99"):
             admin.open("screen=events")
         page.clock.fast_forward(61_000)
-        expect(page.get_by_text("the web server does not answer")).to_be_visible()
+        expect(page.get_by_text("This could not be loaded. The web server does not answer")).to_be_visible()
