@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from canopsis.core.entities.entity import id_of
 from canopsis.demo import company
+from canopsis.store.coordination import idempotency_keys
 from canopsis.store.history import event_log, segments
 from tests.console import screenshots
 from tests.console.browser import visiting
@@ -100,6 +101,8 @@ def accept_and_reject_suggestions(visitor, site):
     page.get_by_role("button", name="Edit", exact=True).click()
     dialog.get_by_role("button", name="Try").click()
     expect(dialog.locator(".replay > ul")).to_have_text(replayed, use_inner_text=True)
+    # Open details are read again and again, and this rule is about to be removed.
+    page.goto("about:blank")
 
 
 def restore_accept_and_replay_by_command(canopsis, tmp_path):
@@ -126,7 +129,13 @@ def remove_demo(site, canopsis):
     assert site.web.call("DELETE", "/api/v1/delay-rules/mine").status == 200
     assert canopsis("demo", "--remove") == (0, "this site has no demo\n")
     own = re.compile(r"-(par|lyo)\b|demo|-phone")
-    for name in {*site.db.list_collection_names()} - {"audit", "leases", "rule_versions", "notification_progress"}:
+    records_of_requests = {"audit", idempotency_keys.COLLECTION}
+    for name in {*site.db.list_collection_names()} - {
+        *records_of_requests,
+        "leases",
+        "rule_versions",
+        "notification_progress",
+    }:
         assert not [
             document for document in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(document))
         ], name
