@@ -33,7 +33,9 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     given = request.headers[HEADER]
     if not KEY.fullmatch(given):
         raise InputError(HEADER, given, ALLOWED)
-    key, digest = _hash(call.user, given), _hash(request.method, request.full_path, call.content.data)
+    key = _hash(call.user, given)
+    # A body can hold a password. The caller's key is not stored, so with it the digest cannot be used to try guesses.
+    digest = _hash(given, request.method, request.full_path, call.content.data)
     known = call.ask(idempotency_keys.begin, key, digest, datetime.fromtimestamp(call.now, UTC))
     if known is not None:
         return _replay(known, digest, given)

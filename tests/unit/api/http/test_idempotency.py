@@ -45,6 +45,15 @@ def test_reusing_a_key_for_a_different_request_is_rejected(api):
     assert len(api.broker.events) == 1
 
 
+def test_the_stored_digest_cannot_confirm_a_guess_of_the_body(api):
+    digests = []
+    api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: digests.append(digest)
+    body = event()
+    for key in ("one", "another"):
+        api.post(EVENTS, body, headers={"Idempotency-Key": key})
+    assert len(set(digests)) == 2
+
+
 def test_duplicate_of_a_request_in_progress_returns_409(api):
     api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: StoredResponse(digest)
     answer = api.post(EVENTS, event(), headers={"Idempotency-Key": "k"})
