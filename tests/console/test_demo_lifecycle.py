@@ -101,8 +101,6 @@ def accept_and_reject_suggestions(visitor, site):
     page.get_by_role("button", name="Edit", exact=True).click()
     dialog.get_by_role("button", name="Try").click()
     expect(dialog.locator(".replay > ul")).to_have_text(replayed, use_inner_text=True)
-    # Open details are read again and again, and this rule is about to be removed.
-    page.goto("about:blank")
 
 
 def restore_accept_and_replay_by_command(canopsis, tmp_path):
