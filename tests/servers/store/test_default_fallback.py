@@ -41,7 +41,7 @@ def test_the_administrators_follow_if_the_page_to_the_person_on_call_fails(site,
     assert site.minutes(5) == [f"{ROOT} web opened"]
     assert site.alarm("web").get("unnotified") is None
     site.checks(0, "web")
-    assert site.run(1) == [f"{ROOT} web statedec"]
+    assert site.minutes(3) == [f"{ROOT} web resolve"]
 
 
 def test_the_administrators_are_paged_at_once_while_nobody_is_on_call(site):
