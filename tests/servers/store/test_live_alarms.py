@@ -81,6 +81,8 @@ def test_the_in_memory_filter_matches_the_same_alarms_as_the_database(store):
     documents = [some_alarm(chance, number) for number in range(300)]
     store.alarms.drop_indexes()  # an entity has several open ones here
     store.alarms.insert_many(documents)
+    # The stream filters alarms in the form that lists have, with the worst state of a resolved one.
+    listed = alarms.list_by_ids(store, [document["_id"] for document in documents]).values()
     found_any = 0
     for query in [some_query(chance) for _ in range(500)]:
         within, meets, may_meet = (
@@ -88,7 +90,7 @@ def test_the_in_memory_filter_matches_the_same_alarms_as_the_database(store):
             alarms.compile_matcher(query),
             alarms.compile_immutable_matcher(query),
         )
-        seen = [document for document in documents if within is None or within.holds(document["entity_id"])]
+        seen = [alarm for alarm in listed if within is None or within.holds(alarm["entity_id"])]
         matched_ids = {alarm["_id"] for alarm in seen if meets(alarm)}
         assert matched_ids == set(alarms.matching_ids(store, query, 1000)), query
         assert matched_ids <= {alarm["_id"] for alarm in seen if may_meet(alarm)}, query
