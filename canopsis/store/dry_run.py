@@ -6,6 +6,6 @@ from canopsis.store.mongo.client import Store
 
 
 def read_entity(db: Store, entity_id: str) -> StoredEntity:
-    """Raises StoreError."""
+    """Return an entity's own attributes, and which of them a person has set. Raises StoreError."""
     document = entities.by_ids(db, [entity_id]).get(entity_id)
     return StoredEntity(entities.own_facts(document), frozenset(document.get("pinned", ()) if document else ()))

@@ -39,7 +39,7 @@ def firing_alarms(
 
     Args:
         only_snoozed: Leave out the alarms that have no snooze.
-        all_merged: An entry of merged alerts matches only if all of them do, and not if any may.
+        all_merged: Require all the alerts of a merged entry to match. By default, one is enough.
     """
     tests = [patterns.compile(pattern_of([matcher])) for matcher in wanted]
 
@@ -57,7 +57,7 @@ def firing_alarms(
 
 
 def _with_merged_labels(single: Alarm) -> Iterator[Alarm]:
-    """For an entry of merged alerts, yield it with the labels and tags that any of them has."""
+    """If the alert stands for several merged ones, yield a copy with the labels and tags of all of them."""
     for entry in single.alerts:
         if entry.overflow is not None:
             yield msgspec.structs.replace(single, alert_labels=list(entry.labels), tags=[*entry.tags, *single.tags])

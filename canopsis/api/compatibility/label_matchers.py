@@ -34,7 +34,7 @@ _ANCHOR = re.compile(r"(^|(?<!\\)(?:\||\((?:\?[a-zA-Z]*[:)])?))\^")
 _BUILTINS = {"alertname": ("resource", "component"), "instance": ("component",)} | {
     name: (name,) for name in (*SOURCE_NAMES, "entity_id")
 }
-"""Maps each label that every alarm has to the one or two fields that supply it. The first non-empty one wins."""
+"""The built-in labels, each with the alarm field that supplies it, and an optional fallback field."""
 
 _OWNERSHIP_LABELS = ("team", "owner")
 _SEVERITY = "severity"

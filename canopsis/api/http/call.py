@@ -133,7 +133,7 @@ class Call:
     retries: bool = False
     """Whether the client has declared that it sends the request again after a 503."""
     reserve: SizeCheck = allow_any_size
-    """Reserves bytes of memory until the handler returns. ``weigh`` does that for documents that are yet to be read."""
+    """Counts bytes against the request's memory limit. Use ``weigh`` for documents that have not been read yet."""
     is_preview: bool = False
     """Whether the caller only wants to know what the request would do to paging."""
 

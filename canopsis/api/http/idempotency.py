@@ -34,7 +34,7 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     if not KEY.fullmatch(given):
         raise InputError(HEADER, given, ALLOWED)
     key = _hash(call.user, given)
-    # A body can hold a password. The caller's key is not stored, so with it the digest cannot be used to try guesses.
+    # A body can hold a password, so its digest is salted with the caller's key, which is never stored.
     digest = _hash(given, request.method, request.full_path, call.content.data)
     known = call.ask(idempotency_keys.begin, key, digest, datetime.fromtimestamp(call.now, UTC))
     if known is not None:

@@ -24,7 +24,7 @@ WARM_UP = 86_400.0
 """The simulation starts this many seconds early, so that older problems have had their first pages by then."""
 
 LOOK_AHEAD = 3600.0
-"""It goes on for this many seconds, to find the first pages that are not due yet."""
+"""The simulation runs this many seconds past the end, to find first pages that were not due yet."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ def read_configuration(db: Store, span: Period) -> StoredConfiguration:
 
 
 class ReplayJob:
-    """Another thread may read ``progress`` while ``run`` works."""
+    """Runs one replay. Another thread may read ``progress`` while ``run`` works."""
 
     def __init__(self, db: Store, order: ReplayOrder) -> None:
         self.progress = ReplayProgress()

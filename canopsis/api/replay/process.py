@@ -47,7 +47,7 @@ def _supervise(database: Database, order: ReplayOrder) -> None:
     except OSError:
         _LOG.exception("a replay cannot be started")
         error = _FAILED
-    # This changes only a replay that has not finished. If it fails, the replay's silence shows that it has stopped.
+    # A finished replay is left as it is. If this write fails, the replay times out instead.
     with suppress(StoreError):
         database.ask(runs.fail, order.id, error)
 

@@ -156,7 +156,7 @@ class SimulatedWorker:
             self._ignore(event, now, reason="ok", text="it is OK, and has no alarm to end")
 
     def receive_logged(self, event: Event, now: float) -> AlarmUpdate | None:
-        """Process an event that a site has processed before. Only what the filters change is new to its entity."""
+        """Apply an event from the event log. Its entity learns only the attributes that the filters change."""
         filters, names = self._configuration.filters, self._configuration.names
         if filters.rules and (result := apply_filters(filters, event, now, self._get_facts(event.entity_id))):
             if result.dropped:
@@ -169,7 +169,7 @@ class SimulatedWorker:
         if type(event) is Check and event.alert_team:
             event = structs.replace(event, alert_team=names.resolve_team(event.alert_team))
         if isinstance(event, Action) and event.alarm_id and (alarm := self.get_open_alarm(event.entity_id)):
-            # With other rules, another event may have opened the alarm, which then has another id.
+            # The logged action names the real alarm. Point it at the entity's simulated alarm, whose id can differ.
             event = structs.replace(event, alarm_id=alarm.id)
         return self.apply(event, now)
 

@@ -53,7 +53,7 @@ def _may_replace(alarm: Alarm, given: Mapping[str, Any]) -> bool:
     """Return whether a snooze with these event fields takes the place of the alarm's present one."""
     if given.get("alert_fingerprint"):
         return False
-    # A snooze of the alarm itself outranks one of its group, because it outlasts the group.
+    # A group's snooze ends when the alarm leaves the group, so it must not replace the alarm's own.
     return not given.get(WITH_CAUSE) or "snooze" in alarm.with_cause
 
 

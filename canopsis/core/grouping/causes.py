@@ -106,7 +106,7 @@ class CauseGraph:
 
     @property
     def next_deadline(self) -> float:
-        """When the followers of a cause that has recovered next stop waiting for their own recovery."""
+        """The next time at which a grace period ends. Followers get one to recover after their cause has."""
         return min(self._grace_deadlines.values(), default=inf)
 
     def put(self, node: AlarmNode, stored: GroupMembership = UNGROUPED) -> None:

@@ -40,10 +40,10 @@ from canopsis.core.rules.rule_set import RuleSet
 _STATUS_STEPS = (TRANSITION_STEP_TYPES["status", True], TRANSITION_STEP_TYPES["status", False])
 
 _FIELDS_OF_ONE_ALERT = frozenset({"state", "tags", "alert_labels"})
-"""A window sees each alert's own value of these fields, whatever the other alerts make of the alarm's."""
+"""Windows are matched against each alert's own value of these fields, so the alarm's combined value is ignored."""
 
 _FIELDS_FOR_ALL_ALERTS = frozenset({"state_lock", "silence", "entity_tags", "team"})
-"""These fields of an alarm change what a window sees of each alert, even if the window does not name them."""
+"""When one of these alarm fields changes, all its alerts are matched against the windows again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +110,7 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
         _update_unstable_status(draft, 0 if before is None else before.status)
         if alarm.alerts:
             _apply_rules_to_alerts(
-                draft, before, around.rules, judged=_find_judged(draft, change, before, around.rules)
+                draft, before, around.rules, already_matched=_find_already_matched(draft, change, before, around.rules)
             )
         else:
             _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
@@ -185,10 +185,10 @@ def _start_failure_clock(draft: Draft, alert_id: str | None, at: float) -> float
     return clocks[-1].since
 
 
-def _find_judged(draft: Draft, change: Change, before: Alarm | None, rules: TimingRules) -> dict[str, Alert]:
-    """Return by id the alerts whose window a check cannot have changed, unless it has changed the alert itself.
+def _find_already_matched(draft: Draft, change: Change, before: Alarm | None, rules: TimingRules) -> dict[str, Alert]:
+    """Return the alerts from before a check, by id. Any that the check left unchanged keep their window.
 
-    A window that begins, ends or is edited reaches them through a ``wake`` event.
+    The result is empty if all alerts must be matched again. A change of a window arrives as a ``wake`` event.
     """
     if type(draft.event) is not Check or before is None or before.state_lock or before.silence:
         return {}
@@ -199,7 +199,7 @@ def _find_judged(draft: Draft, change: Change, before: Alarm | None, rules: Timi
 
 
 def _apply_rules_to_alerts(
-    draft: Draft, before: Alarm | None, rules: TimingRules, *, judged: Mapping[str, Alert]
+    draft: Draft, before: Alarm | None, rules: TimingRules, *, already_matched: Mapping[str, Alert]
 ) -> None:
     """Give each alert its own window and delay. The alarm is held back only while all its alerts are."""
     alarm = structs.asdict(draft.current())
@@ -207,8 +207,8 @@ def _apply_rules_to_alerts(
     alerts = []
     for alert in firing_alerts(draft.current()):
         pending = alert.pending_until
-        is_running = alert.maintenance is None or draft.now < (alert.maintenance.until or inf)
-        if pending is None and is_running and judged.get(alert.id) is alert:
+        has_no_expired_window = alert.maintenance is None or draft.now < (alert.maintenance.until or inf)
+        if pending is None and has_no_expired_window and already_matched.get(alert.id) is alert:
             alerts.append(alert)
             continue
         if alert.id not in earlier_ids and rules.delays.rules:

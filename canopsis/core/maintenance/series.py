@@ -34,7 +34,7 @@ def split_series(window: Window, start: datetime, *, with_later: bool) -> Split:
     same_day = list(takewhile(lambda other: other.date() == wall.date(), recurrence.since(midnight)))
 
     if not with_later:
-        # Unlike a time, a day still skips the period after the series has moved to another hour.
+        # Prefer a date as the exception, because it still applies if the series is moved to another hour.
         exception = wall.date() if same_day == [wall] else wall
         return Split({**window, "exceptions": [*window.get("exceptions", ()), exception.isoformat()]}, "")
 

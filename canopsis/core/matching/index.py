@@ -26,7 +26,7 @@ class _IndexedPattern(NamedTuple):
 class Index:
     """Narrows many patterns down to the candidates that may match an event. It never omits a pattern that matches.
 
-    A pattern that is the very same object in the index ``before`` keeps its keys, which makes a small edit cheap.
+    ``before`` is the previous index. The keys of its unchanged patterns are reused, so a small edit is cheap.
     """
 
     def __init__(self, given: Sequence[Pattern], before: Index | None = None) -> None:

@@ -13,7 +13,7 @@ import msgspec
 from canopsis.core.matching import regex, wildcards
 
 MAX_SHARED_VALUE = 8
-"""A value is a better key than a regular expression, which is slower to look up, unless more patterns use it."""
+"""Prefer an exact value as the key, unless this many more patterns use it than use the regular expression."""
 
 
 class RegexKey(NamedTuple):

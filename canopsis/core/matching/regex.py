@@ -90,7 +90,7 @@ def _is_anchored(text: str) -> bool:
 _MAX_CACHED_LENGTH = 200
 
 _search_cached = lru_cache(maxsize=30_000)(Regex._is_found)
-"""The same labels and names are tested again and again, and a call of RE2 costs many times as much as a lookup."""
+"""Caches search results. The same labels recur in every event, and a lookup is much faster than RE2."""
 
 
 def compile(text: object, path: str, options: object = "") -> Regex:

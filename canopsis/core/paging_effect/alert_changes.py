@@ -1,4 +1,4 @@
-"""Tries the alerts that a site has seen in a dry run of both versions of its configuration, and compares the pages."""
+"""Dry-runs past alerts with and without a configuration change, and compares who is paged."""
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -36,7 +36,7 @@ _STEPS_PER_MOMENT = 500
 
 
 class _Attention(IntEnum):
-    """How surely an alert reaches somebody who is responsible for it. A change that lowers this is a loss."""
+    """Ranks recipients by how likely they are to wake a responsible person. A lower rank counts as a loss."""
 
     NOBODY = 0
     FALLBACK = 1
@@ -122,7 +122,7 @@ class AlertComparison:
             affected.teams.add(alert.check.alert_team or alert.entity.facts.team)
 
     def list_changes(self) -> list[AlertRoutingChange]:
-        """Return the losses first, and otherwise the changes of the most alarms."""
+        """Return the changes, with those that lose a recipient first, and then by their number of alarms."""
         teams = self._versions.before.configuration.names.of(TEAM)
         changes = []
         for difference, affected in self._affected.items():
@@ -142,7 +142,7 @@ class AlertComparison:
         return sorted(changes, key=lambda change: (not change.is_loss, -change.alarms, change.names))
 
     def _compare(self, alert: SeenAlert, old: Sequence[_Route], new: Sequence[_Route]) -> _Difference | None:
-        """Return the first loss in the coming days or, if there is none, the first change of recipients."""
+        """Return how an alert's recipients change in the coming days. A loss of recipients takes precedence."""
         versions = self._versions
         applying = {pair for route in old for pair in route.rules}
         has_edited_rule = any((notification_rule.KIND.name, rule_id) in versions.changed for rule_id, _ in applying)
@@ -174,7 +174,7 @@ class AlertComparison:
         )
 
     def _may_reach_others(self, applying: Iterable[tuple[str, tuple[str, ...]]], at: float) -> bool:
-        """Whether unchanged rules need a dry run. Most do not, because each step leads to the same unchanged items."""
+        """Whether the change can alter the recipients of these unedited rules. If not, the dry run is skipped."""
         versions = self._versions
         for rule_id, owners in applying:
             rule = versions.before.rules[rule_id]

@@ -1,4 +1,4 @@
-"""Puts the effect of a change together."""
+"""Finds how a change affects who is on call, the gaps in cover, and the recipients of alerts."""
 
 from collections.abc import Iterable
 
@@ -12,7 +12,7 @@ from canopsis.errors import InputError
 
 
 def compare_versions(versions: VersionPair, alerts: Iterable[SeenAlert]) -> PagingEffect:
-    """Return what a change does. If that is too much work, return what was found until then."""
+    """Return the effect of a change. If the work budget runs out, return a partial result marked as incomplete."""
     effect = PagingEffect()
     comparison = None
     try:

@@ -49,7 +49,7 @@ class ConfigDraft:
 
 
 class PreviewInterrupt(CanopsisError):  # noqa: N818 - like KeyboardInterrupt, it reports no failure
-    """Ends a previewed request just before its first write."""
+    """Raised in place of the first write of a previewed request. ``draft`` has what it would have written."""
 
     def __init__(self, draft: ConfigDraft) -> None:
         super().__init__("the request is only previewed")

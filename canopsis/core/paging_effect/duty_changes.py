@@ -110,7 +110,7 @@ def _list_rule_gaps(versions: VersionPair) -> Iterator[PagingGap]:
 def _compare_gaps(
     span: Period, old: Sequence[Period], new: Sequence[Period], *, lists_remaining: bool
 ) -> Iterator[tuple[UncoveredHours, bool]]:
-    """Yield the hours that only ``new`` has, and then those that both have, each with whether they are new."""
+    """Yield the added gaps with True. With ``lists_remaining``, also yield the earlier gaps with False."""
     pieces = split_span(span, [old, new])
     if added := pieces.get((False, True)):
         yield summarize(added), True

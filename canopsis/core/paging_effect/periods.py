@@ -35,7 +35,10 @@ def join_touching(periods: Iterable[Period]) -> list[Period]:
 
 
 def split_span(span: Period, lists: Sequence[Sequence[Period]]) -> dict[tuple[bool, ...], list[Period]]:
-    """Cut ``span`` at every edge of the periods, and group the pieces by which of the lists include them."""
+    """Split ``span`` wherever a period begins or ends, and group the pieces by the lists that cover them.
+
+    Each key has one flag for each list. With two lists, ``(False, True)`` has the times that only the second covers.
+    """
     edges = sorted({*span, *(edge for periods in lists for period in periods for edge in period)})
     pieces: dict[tuple[bool, ...], list[Period]] = {}
     for start, stop in pairwise(edges):

@@ -14,7 +14,7 @@ DutyKind = Literal["rota", "team", "notification-rule"]
 
 
 class UncoveredHours(msgspec.Struct, frozen=True):
-    """The first of some periods in the coming days."""
+    """The first affected period in the coming days, and how many more follow."""
 
     start: float
     stop: float

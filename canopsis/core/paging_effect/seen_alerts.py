@@ -1,4 +1,4 @@
-"""Reduces the stored alarms to a few alerts: one of each kind that some rule can tell from the others."""
+"""Groups the stored alarms that all rules treat alike, and picks one of each group to dry-run."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -41,7 +41,7 @@ class FieldConditions:
     Attributes:
         values: The texts that the field is compared with.
         tests: The other conditions, such as regular expressions. Each takes ``{"value": ...}``.
-        tells_all_apart: Whether any two values can lead to different recipients.
+        tells_all_apart: Whether each distinct value needs a dry run of its own.
     """
 
     values: set[str] = field(default_factory=set)

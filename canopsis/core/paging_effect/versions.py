@@ -140,7 +140,7 @@ def _parse_usable(struct: type[Any], documents: Mapping[str, Mapping[str, Any]])
 
 
 def _apply_to_names(kind: str, stored: Items, draft: ConfigDraft) -> Items:
-    """Return the names of a kind after a change. As in the store, old names go on leading to an item."""
+    """Return the teams or contacts after a change. As in the store, a former name still finds its item."""
     items = dict(stored)
 
     def list_names(item_id: str) -> list[str]:

@@ -29,7 +29,7 @@ _ANY_ALARM: Sequence[Mapping[str, Any]] = ({"entity_id": ""},)
 
 
 class _Recipients:
-    """Says whose pages are whose, under one configuration."""
+    """Finds the recipient of each page in one configuration, and counts the pages of each recipient."""
 
     def __init__(self, directory: Directory) -> None:
         self._directory = directory
@@ -170,7 +170,7 @@ class _Comparer:
 
 
 def _classify(old: Counter[tuple[str, int]], new: Counter[tuple[str, int]]) -> Difference:
-    """The arguments count the pages of one problem by recipient and second."""
+    """Return how the pages of one problem differ. Both arguments count them by recipient and second."""
     if not new:
         return "nobody_paged"
     if not old:

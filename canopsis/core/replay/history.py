@@ -47,7 +47,7 @@ class StoredAlarm(NamedTuple):
 def merge_history(alarms: Iterable[StoredAlarm], logged: Iterable[PastEvent], start: float) -> Iterator[PastEvent]:
     """Yield the events to replay, in order. What happened before ``start`` is moved to that time.
 
-    ``alarms`` must be sorted by their creation, and ``logged`` by arrival. Both are read as the result is.
+    ``alarms`` must be sorted by their creation, and ``logged`` by arrival. Both are read lazily.
     """
     rebuilt: list[tuple[float, int, PastEvent]] = []
     positions = count()
@@ -75,7 +75,7 @@ def _get_time(item: StoredAlarm | PastEvent) -> float:
 
 
 def _is_input(event: Event) -> bool:
-    """Whether a logged event came from outside and had its turn. The simulation runs its own timers."""
+    """Whether to replay an event. Late or rejected ones are skipped, and the simulation makes its own timer events."""
     if type(event) is Check:
         return not event.late
     if type(event) not in ACTING or (isinstance(event, Action) and event.outcome not in ("", APPLIED)):

@@ -36,7 +36,7 @@ MIN_SHARE_FOLLOWED = 0.5
 """A follower on another host must follow this share of the cause's alarms, because such pairs are far more numerous."""
 
 MIN_REPLAYED = 10
-"""Each proposal is replayed on this many alarms, however many proposals share ``MAX_REPLAYED``."""
+"""The minimum number of alarms to replay for each proposal, even if the total then exceeds ``MAX_REPLAYED``."""
 
 _WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 _MAX_NAMED = 3
@@ -47,7 +47,7 @@ _Parents = Mapping[str, Collection[str]]
 
 @dataclass(frozen=True, kw_only=True)
 class Proposal:
-    """A suggestion that has not been replayed yet. ``replay`` takes the most alarms to replay."""
+    """A suggestion that has not been replayed yet. ``replay`` takes a replayer and a limit on the alarms."""
 
     id: str
     kind: SuggestionKind
@@ -93,7 +93,7 @@ def replay_proposals(proposals: Sequence[Proposal], replayer: RuleReplayer) -> l
 
 
 def _may_be_useful(suggestion: Suggestion) -> bool:
-    """A replay of only the newest alarms cannot show that a proposal is useless."""
+    """Whether a proposal silenced an alarm, or might silence one of those that were not replayed."""
     replay = suggestion.replay
     return bool(replay.silenced) or replay.replayed < replay.concerned
 

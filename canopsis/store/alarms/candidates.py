@@ -75,7 +75,7 @@ def _filter_by_index(pattern: Mapping[str, Any]) -> Condition:
 
 
 def _list_branches(condition: Condition) -> Iterator[Condition]:
-    """Yield conditions on single fields, of which one is met wherever ``condition`` is."""
+    """Flatten a condition into the branches of one ``$or``. Of an ``$and``, only the first part is kept."""
     if "$and" in condition:
         yield from _list_branches(condition["$and"][0])
     elif "$or" in condition:
@@ -123,9 +123,9 @@ def _build_alert_filter(field: str, condition: Condition) -> Condition:
 
 
 def _list_label_conditions(condition: Condition) -> list[Condition]:
-    """Return conditions of which an alarm's combined labels meet one, if the labels of an alert meet ``condition``.
+    """Turn a condition on one alert's labels into alternatives for the alarm's indexed ``alert_labels``.
 
-    The combined labels lack some values of merged alerts. They then have the name of that label alone.
+    For merged alerts, that field may have only a label's name instead of its values, so the name matches too.
     """
     if "$in" in condition:
         labels = [label for label in condition["$in"] if isinstance(label, str)]

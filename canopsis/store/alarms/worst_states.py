@@ -29,7 +29,7 @@ SHOWN_STATE: Document = {"$cond": ["$open", "$state", _WORST_STATE]}
 
 
 def derive_worst_state(condition: Condition) -> Condition:
-    """Replace each condition on ``worst_state``, which must be an ``$in`` that is alone in its object."""
+    """Rewrite each ``{"worst_state": {"$in": ...}}`` in a filter as an expression over the alarm's steps."""
     if "worst_state" in condition:
         return {"$expr": {"$in": [_WORST_STATE, condition["worst_state"]["$in"]]}}
     return {

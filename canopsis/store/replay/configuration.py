@@ -21,7 +21,10 @@ _CURRENT_KINDS = sorted(REPLAYED_KINDS - {maintenance_window.KIND.name})
 def read_configuration(
     db: Store, span: Period, *, tracking_notifiers: Collection[str], repeating_notifiers: Collection[str]
 ) -> StoredConfiguration:
-    """Raises StoreError, as does the first use of a name."""
+    """Return today's configuration, and the windows that existed during ``span``. Raises StoreError.
+
+    The names of teams and people are read on first use, which can raise StoreError too.
+    """
     stored = rules.read_if_changed(db, _CURRENT_KINDS, {})
     documents = stored.of_kind if stored else {}
     return StoredConfiguration(

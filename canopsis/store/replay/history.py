@@ -28,7 +28,7 @@ _SEGMENTS_PER_QUERY = 50
 _SECONDS_OF_PAGES_PER_QUERY = 6 * 3600
 
 _REMEMBERED_BATCHES = 5 * segments.MAX_SEGMENT_EVENTS
-"""A merge of segments can show a batch of events twice, but only among the last few."""
+"""How many recent batches are remembered to skip duplicates, which appear while segments are being merged."""
 
 
 def list_alarm_ids(db: Store, span: Period) -> list[str]:

@@ -23,7 +23,7 @@ export const session = { lost: () => {} };
 /** Words a failed call for the reader. The page replaces it: a shared worker has no translations. */
 export const errors = { explain: (/** @type {number} */ _status, /** @type {string} */ detail) => detail };
 
-/** Runs before each write, and can reject it. The page replaces it, to ask before alerts lose their last person. */
+/** A hook that runs before each write and can cancel it. `app.js` sets it to confirm changes that leave nobody to page. */
 export const writes = { review: async (/** @type {{method: string, path: string, body?: unknown}} */ _request) => {} };
 
 /** @param {number} status @param {Record<string, any>} facts */

@@ -59,7 +59,7 @@ function Weather({ filter }) {
   const others = usePage(BUSINESS_SERVICES, { ...filter, problems: false, limit }, REFRESH_MS);
   const figures = new Map(usePage(SLA, {}, SLA_REFRESH_MS).page?.data.map((/** @type {Service} */ each) => [each.business_service, each]));
   const error = failing.error || others.error;
-  // The healthy ones alone would look as if nothing was wrong.
+  // Wait for both lists: showing only the healthy services would hide an outage.
   const isLoaded = Boolean(failing.page && others.page);
   const pages = [filter.problems !== "false" && failing.page, filter.problems !== "true" && others.page];
   // The two lists are read at slightly different times, so one business service can be in both.

@@ -34,7 +34,7 @@ const isNear = (forecast) => forecast.state !== "ok";
 
 export function Status() {
   const { page, error } = usePage("/api/v1/status", {}, AGAIN);
-  // An old "No problems found" would be wrong exactly when it matters.
+  // After a failed request, an earlier "No problems found" may no longer be true.
   const site = error ? null : page?.data[0];
   return html`<main class="things status"><div class="tools"><h1>${t("Status")}</h1>${site && html`<span class="count">Canopsis ${site.version}</span>`}</div>
     ${!site && html`<${NotLoaded} error=${error} />`}

@@ -1,4 +1,4 @@
-/** The banner about the reads that have failed. It also repeats them. */
+/** The banner that reports failed requests for data, and retries them. */
 import { html, useEffect } from "../base/html.js";
 import { failedReads } from "../base/loading.js";
 import { useStore } from "../base/store.js";

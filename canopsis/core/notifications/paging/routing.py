@@ -141,7 +141,10 @@ def _match_any_alert(alert: Alert, rules: Rules) -> list[ActiveRule]:
 
 
 def _list_subjects(alert: Alert, rules: Rules) -> list[AlertSubjects]:
-    """Return the subjects of the alerts to match. Only a rule with a notifier needs those that have not changed."""
+    """Return the alerts to match against the rules, each as the fields that a pattern reads.
+
+    These are the changed alerts, or all firing alerts if any rule has a notifier.
+    """
     changed = [changed for changed in read_alerts({"alerts": alert.get("changed_alerts")}) if changed.state]
     if changed and not any(rule.rule.notifier for rule in rules.rules):
         return [subjects_by_team(alert, changed_alert) for changed_alert in changed]

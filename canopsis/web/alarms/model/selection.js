@@ -47,7 +47,7 @@ export class Selection extends Store {
     const isListed = (/** @type {string} */ id) => list.alarmsOf(id).some((alarm) => !list.gone.has(alarm._id));
     const kept = [...this.value].filter((id) => isListed(id) && (this.#isOpen(id) || !this.#selectedWhileOpen.has(id)));
     if (kept.length === this.value.size) return;
-    // The selection has kept the rows still. They must not jump at the moment that it becomes empty.
+    // Rows do not move while any are selected. Keep them in place when the selection empties by itself.
     if (list.gone.size) list.hold("cursor");
     this.set(new Set(kept));
   }
