@@ -73,7 +73,7 @@ def test_what_an_alarm_shows_finds_that_alarm(admin, site):
         expect(hosts, text).to_have_text([host])
 
 
-def test_quotes_stay_in_the_search_field_and_ask_for_a_phrase(admin):
+def test_a_quoted_search_finds_the_exact_phrase_and_keeps_its_quotes(admin):
     field = admin.page.get_by_role("search").get_by_role("combobox")
     admin.open()
     field.fill('"not running"')
@@ -146,7 +146,7 @@ def test_the_french_history_has_no_english_sentence_of_canopsis(browser, site, s
     eventually(lambda: not site.alarms("&component=app1"))
 
 
-def test_english_dates_have_the_order_of_the_date_fields_of_a_german_browser(browser, site, session):
+def test_english_dates_put_the_day_first_in_a_german_browser(browser, site, session):
     [alarm] = site.web.get(f"{API}/alarms?component=web1").json["data"]
     with visiting(browser, site, storage_state=session, locale="de-DE") as visitor:
         visitor.open(f"item={alarm['_id']}")

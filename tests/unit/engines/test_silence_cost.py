@@ -35,7 +35,7 @@ def subject(host: int) -> dict[str, object]:
 
 
 @pytest.mark.parametrize("matchers", SILENCES.values(), ids=SILENCES)
-def test_an_alert_is_compared_only_with_the_silences_that_name_it(matchers, monkeypatch):
+def test_matching_an_alert_skips_the_silences_for_other_alerts(matchers, monkeypatch):
     patterns = [pattern_of([read(text.format(host)) for text in matchers]) for host in range(100)]
     monkeypatch.setattr(Regex, "found_in", lambda *_search: pytest.fail("an expression was tried on its own"))
     index = Index(patterns)

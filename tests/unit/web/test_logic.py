@@ -13,7 +13,7 @@ pytestmark = pytest.mark.full
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.test.js")), ids=lambda path: path.name)
-def test_logic(path):
+def test_the_console_logic_passes_its_node_tests(path):
     run("node", "--import", str(FOLDER / "page_globals.js"), "--test", str(path))
 
 
