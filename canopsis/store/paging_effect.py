@@ -3,12 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-import msgspec
 import pymongo
 from pymongo.errors import ExecutionTimeout, NetworkTimeout
 
-from canopsis.core.alarms.alarm import TEST_TAG, Alarm, Step
-from canopsis.core.alarms.steps import restore_steps
+from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.dry_run.stored_alarms import read_facts
 from canopsis.core.dry_run.worker import StoredEntity
@@ -28,13 +26,13 @@ from canopsis.core.paging_effect.seen_alerts import (
 from canopsis.core.paging_effect.versions import WINDOW, StoredConfig
 from canopsis.core.status import STATES
 from canopsis.store import alarms, entities, fallback, inactive_contacts, rules
-from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.alarms.collection import ALARM_LIST
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import restrict_to_scope
 from canopsis.store.references.names import KINDS_OF_FACTS, read_items
+from canopsis.store.replay.history import read_with_steps
 
 MAX_ALARMS = 200_000
 """At most this many open alarms are read, and as many resolved ones. The newest come first."""
@@ -200,20 +198,9 @@ def _build_expression(name: str, conditions: FieldConditions) -> object:
     return {"$filter": {"input": as_list, "cond": {"$in": ["$$this", {"$literal": sorted(conditions.values)}]}}}
 
 
-def _restore_steps(db: Store, by_id: Mapping[str, Alarm]) -> None:
-    """Add the newest archived steps to each alarm. An alarm itself keeps only those of its last change."""
-    for _ in range(_MAX_SEGMENTS):
-        older = {alarm.older: alarm for alarm in by_id.values() if alarm.older}
-        segments = alarm_steps.get_many(db, older) if older else {}
-        for segment_id, alarm in older.items():
-            segment = segments.get(segment_id, {"steps": [], "older": ""})
-            alarm.steps = restore_steps(alarm.steps, msgspec.convert(segment["steps"], list[Step]))
-            alarm.older = segment["older"]
-
-
 def _read_alerts(db: Store, groups: Sequence[AlarmGroup], now: float) -> Iterator[SeenAlert]:
-    by_id = {alarm.id: alarm for alarm in alarms.by_ids(db, [group.alarm_id for group in groups])}
-    _restore_steps(db, by_id)
+    newest = read_with_steps(db, [group.alarm_id for group in groups], max_segments=_MAX_SEGMENTS)
+    by_id = {alarm.id: alarm for alarm in newest}
     steps = (step for alarm in by_id.values() for step in list_failing_steps(alarm))
     logged = event_log.events_with_ids(db, {(step.e, step.t) for step in steps if step.e})
     stored_entities = entities.by_ids(db, [alarm.entity_id for alarm in by_id.values()], ["pinned"])
