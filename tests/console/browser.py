@@ -68,7 +68,7 @@ class Visitor:
     def _is_open_item(self, url: str) -> bool:
         """Open details are read again every few seconds, also just after a test has deleted their item."""
         item = dict(parse_qsl(urlsplit(self.page.url).query)).get("item")
-        return item is not None and f"/{item}" in unquote(url)
+        return item is not None and item in map(unquote, urlsplit(url).path.split("/"))
 
     def open(self, query: str = ""):
         """Go to an address of the console."""
