@@ -32,6 +32,7 @@ from canopsis.errors import CanopsisError, SiteError
 from canopsis.ops import wait
 from canopsis.store import demo, entities, rules, setup, status_pages, suggestions
 from canopsis.store.alarms import open_alarms
+from canopsis.store.coordination import idempotency_keys
 from canopsis.store.demo import DemoRecord
 from canopsis.store.incidents.collection import find_ids_about
 from canopsis.store.live_rules import POLL_SECONDS
@@ -188,6 +189,7 @@ def remove(api: Api, db: Store, report: Report = print) -> bool:
         _delete(api, f"entities/{quote(host, safe='')}")
     # Deleting a host logs an event about it.
     _purge(db, structs.replace(record, entity_ids=own_hosts))
+    idempotency_keys.forget_creations(db, [item_id for _, item_id in record.items])
     demo.remove_from_reports(db, record, time.time())
     demo.forget(db)
     for kind, name in leftovers.own:

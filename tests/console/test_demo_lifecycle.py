@@ -8,7 +8,6 @@ from playwright.sync_api import expect
 
 from canopsis.core.entities.entity import id_of
 from canopsis.demo import company
-from canopsis.store.coordination import idempotency_keys
 from canopsis.store.history import event_log, segments
 from tests.console import screenshots
 from tests.console.browser import visiting
@@ -127,13 +126,7 @@ def remove_demo(site, canopsis):
     assert site.web.call("DELETE", "/api/v1/delay-rules/mine").status == 200
     assert canopsis("demo", "--remove") == (0, "this site has no demo\n")
     own = re.compile(r"-(par|lyo)\b|demo|-phone")
-    records_of_requests = {"audit", idempotency_keys.COLLECTION}
-    for name in {*site.db.list_collection_names()} - {
-        *records_of_requests,
-        "leases",
-        "rule_versions",
-        "notification_progress",
-    }:
+    for name in {*site.db.list_collection_names()} - {"audit", "leases", "rule_versions", "notification_progress"}:
         assert not [
             document for document in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(document))
         ], name

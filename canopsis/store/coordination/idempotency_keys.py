@@ -3,8 +3,9 @@
 ``{_id, digest, begun, status, headers, body}``. The last three fields are added when the response is ready.
 """
 
+import re
 import zlib
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import datetime, timedelta
 
 import msgspec
@@ -59,3 +60,10 @@ def forget(db: Store, key: str) -> None:
     """Release the idempotency key of a request that had no effect, so that it can be reused. Raises StoreError."""
     with store_errors("writing idempotency keys"):
         db[COLLECTION].delete_one({"_id": key})
+
+
+def forget_creations(db: Store, item_ids: Collection[str]) -> None:
+    """Delete the stored responses of the requests that created these items. Raises StoreError."""
+    locations = [re.compile(f"/{re.escape(item_id)}$") for item_id in item_ids]
+    with store_errors("writing idempotency keys"):
+        db[COLLECTION].delete_many({"headers.Location": {"$in": locations}})
