@@ -6,7 +6,7 @@ from typing import NamedTuple
 import pymongo
 from pymongo.errors import ExecutionTimeout, NetworkTimeout
 
-from canopsis.core.alarms.alarm import TEST_TAG
+from canopsis.core.alarms.alarm import TEST_TAG, Alarm
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.dry_run.stored_alarms import read_facts
 from canopsis.core.dry_run.worker import StoredEntity
@@ -29,6 +29,7 @@ from canopsis.store import alarms, entities, fallback, inactive_contacts, rules
 from canopsis.store.alarms.collection import ALARM_LIST
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import skip_damaged
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import restrict_to_scope
 from canopsis.store.references.names import KINDS_OF_FACTS, read_items
@@ -110,9 +111,12 @@ def read_seen_alerts(
         _read_part(db, visible | {"open": True}, "created", conditions),
     ]
     groups = merge_groups((group for part in parts for group in part.groups), conditions)
-    tried = groups[:MAX_GROUPS]
+    alarm_ids = [group.alarm_id for group in groups[:MAX_GROUPS]]
+    readable = read_with_steps(db, alarm_ids, max_segments=_MAX_SEGMENTS, attempt=skip_damaged)
+    by_id = {alarm.id: alarm for alarm in readable}
+    tried = [group for group in groups if group.alarm_id in by_id]
     return SeenAlerts(
-        alerts=list(_read_alerts(db, tried, now)),
+        alerts=list(_read_alerts(db, tried, by_id, now)),
         alarm_count=sum(group.count for group in tried),
         is_complete=all(part.is_complete for part in parts) and len(tried) == len(groups),
     )
@@ -198,16 +202,14 @@ def _build_expression(name: str, conditions: FieldConditions) -> object:
     return {"$filter": {"input": as_list, "cond": {"$in": ["$$this", {"$literal": sorted(conditions.values)}]}}}
 
 
-def _read_alerts(db: Store, groups: Sequence[AlarmGroup], now: float) -> Iterator[SeenAlert]:
-    newest = read_with_steps(db, [group.alarm_id for group in groups], max_segments=_MAX_SEGMENTS)
-    by_id = {alarm.id: alarm for alarm in newest}
+def _read_alerts(
+    db: Store, groups: Sequence[AlarmGroup], by_id: Mapping[str, Alarm], now: float
+) -> Iterator[SeenAlert]:
     steps = (step for alarm in by_id.values() for step in list_failing_steps(alarm))
     logged = event_log.events_with_ids(db, {(step.e, step.t) for step in steps if step.e})
     stored_entities = entities.by_ids(db, [alarm.entity_id for alarm in by_id.values()], ["pinned"])
     for group in groups:
-        if alarm := by_id.get(group.alarm_id):
-            pinned = frozenset(stored_entities.get(alarm.entity_id, {}).get("pinned", ()))
-            entity = StoredEntity(read_facts(alarm), pinned)
-            yield from (
-                SeenAlert(group=group, check=check, entity=entity) for check in rebuild_checks(alarm, logged, now)
-            )
+        alarm = by_id[group.alarm_id]
+        pinned = frozenset(stored_entities.get(alarm.entity_id, {}).get("pinned", ()))
+        entity = StoredEntity(read_facts(alarm), pinned)
+        yield from (SeenAlert(group=group, check=check, entity=entity) for check in rebuild_checks(alarm, logged, now))

@@ -1,8 +1,7 @@
 """Routes to list and reject suggested changes that reduce alarm noise, and to replay a rule over past alarms."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -16,7 +15,6 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.replay.job import read_configuration
 from canopsis.api.rules.crud import MAX_RULE_BYTES, parse_submitted_rule
-from canopsis.base.optional_work import call_with_fallback
 from canopsis.core import budget
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.parameters import integer, text
@@ -28,6 +26,7 @@ from canopsis.core.suggestions.replay import KINDS, RuleReplayer, SuggestionRepl
 from canopsis.core.suggestions.suggestion import Suggestion, SuggestionRejection
 from canopsis.errors import InputError, RequestError
 from canopsis.store import rules, suggestions
+from canopsis.store.mongo.decoding import skip_damaged
 from canopsis.store.replay import history
 
 resource = Resource("suggestions", service="suggestions")
@@ -107,13 +106,9 @@ def list_suggestions(call: Call) -> Response:
 
 def _build_replayer(call: Call, since: float) -> RuleReplayer:
     def read_alarms(alarm_ids: Sequence[str]) -> list[Alarm]:
-        return call.ask(history.read_with_steps, alarm_ids, max_segments=_MAX_SEGMENTS, attempt=_skip_damaged)
+        return call.ask(history.read_with_steps, alarm_ids, max_segments=_MAX_SEGMENTS, attempt=skip_damaged)
 
     return RuleReplayer(call.ask(read_configuration, Period(since, call.now)), read_alarms, call.now)
-
-
-def _skip_damaged[**P, R](_item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None:
-    return call_with_fallback(partial(work, *args, **kwargs), lambda _reason: None)
 
 
 @resource.put(

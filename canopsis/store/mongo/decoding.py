@@ -1,8 +1,10 @@
 """Lets the caller of a read decide what happens to a document that cannot be decoded."""
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Protocol
 
+from canopsis.base.optional_work import call_with_fallback
 from canopsis.store.mongo.operations import Document
 
 
@@ -14,6 +16,11 @@ class Attempt(Protocol):
 
 def skip_nothing[**P, R](_item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None:
     return work(*args, **kwargs)
+
+
+def skip_damaged[**P, R](_item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None:
+    """Log a document that cannot be decoded, and return None for it."""
+    return call_with_fallback(partial(work, *args, **kwargs), lambda _reason: None)
 
 
 def decode_each[R](

@@ -238,6 +238,13 @@ def test_alarms_that_ended_long_ago_are_left_out(web, site_db):
     assert changes(preview(web, "DELETE", "notification-rules/web")) == ["!Down+Slow: Ann > nobody"]
 
 
+def test_a_damaged_alarm_makes_the_check_incomplete_and_does_not_stop_it(web, site_db):
+    store_alarms(site_db, [{"alertname": "Odd", "instance": "web9", "route": "web"}], time.time() - DAY)
+    assert site_db.alarms.update_many({"component": "web9"}, {"$set": {"status": "damaged", "team": "x"}}).matched_count
+    effect = preview(web, "DELETE", "notification-rules/web")
+    assert (effect["is_complete"], changes(effect)) == (False, ["!Down+Slow: Ann > nobody"])
+
+
 def test_alarms_that_no_rule_tells_apart_are_tried_once(site_db, monkeypatch):
     pods = [{"alertname": "Crash", "instance": f"pod{number}", "route": "web"} for number in range(50)]
     store_alarms(site_db, pods, time.time() - DAY)
