@@ -20,12 +20,12 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.alerts import WITHOUT_KEY
 from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
 from canopsis.core.lifecycle import timers
+from canopsis.core.notifications.paging.action_scope import keep_covered_alerts, list_pending_keys
 from canopsis.core.status import FLAPPING
 from tests.paging_simulator import documents, payloads, scenario
 from tests.paging_simulator.documents import MIDNIGHT
@@ -284,19 +284,11 @@ class AlarmList:
         )
         struct = EVENT_TYPES[act.action].struct
         fields = {"author": f"operator at {act.at}"} | ({"duration": act.duration} if act.duration else {})
-        for alarm_id, alert_ids, with_cause in simulation.pipeline.targets_of(page.id):
-            entity = entity_of(self.by_id[alarm_id])
-            # As with a link, what somebody has acknowledged is left alone.
-            alarm = self.by_id[alarm_id]
-            acknowledged = {alert.id for alert in alarm.alerts if alert.find_mark("ack")}
-            if alert_ids is None and alarm.ack and "ack" not in alarm.with_cause and not alarm.is_paged_since_ack:
-                continue
-            pending = [name or WITHOUT_KEY for name in alert_ids or () if name not in acknowledged]
-            for alert_id in [""] if alert_ids is None else pending:
-                extra = {WITH_CAUSE: True} if with_cause else {}
-                self.apply(
-                    self._event(struct, entity, alarm_id=alarm_id, alert_fingerprint=alert_id, extra=extra, **fields)
-                )
+        for target in simulation.pipeline.targets_of(page.id):
+            alarm = keep_covered_alerts(self.by_id[target.alarm_id], target)
+            fields |= {"alarm_id": alarm.id, "extra": {WITH_CAUSE: True} if target.with_cause else {}}
+            for key in list_pending_keys(alarm, act.action, target):
+                self.apply(self._event(struct, entity_of(alarm), alert_fingerprint=key, **fields))
 
     def _find_latest_page(self, act: scenario.Act) -> Message | None:
         """Return the latest delivered page about an entity, its cause or its group. An ended alarm has no link."""

@@ -13,13 +13,12 @@ from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule
 from canopsis.base.translations import Texts
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alerts import firing_alerts, worst
 from canopsis.core.entities.scope import Scope
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.messages.ack_links import AckLink, parse_link_id, verify_token
 from canopsis.core.notifications.messages.digest_summary import hash_problem
-from canopsis.core.notifications.paging.action_scope import Target
+from canopsis.core.notifications.paging.action_scope import Target, keep_covered_alerts
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.on_call import contact, team
 from canopsis.core.on_call.addresses import account_contact_id
@@ -158,18 +157,7 @@ def _load_targets(call: Call, targets: Sequence[Target], scope: Scope | None) ->
     ]
     shown = [target.alarm_id for target in allowed if target is allowed[0] or target.alert_ids is not None]
     stored |= {alarm.id: alarm for alarm in call.ask(alarms.by_ids, shown)}
-    return [_keep_covered_alerts(stored[target.alarm_id], target) for target in allowed]
-
-
-def _keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:
-    if target.alert_ids is None:
-        return alarm
-    alerts = [alert for alert in firing_alerts(alarm) if alert.id in target.alert_ids]
-    if (shown := worst(alerts)) is None:
-        return msgspec.structs.replace(alarm, alerts=[])
-    return msgspec.structs.replace(
-        alarm, alerts=alerts, state=shown.state, output=shown.output, team=shown.team or alarm.team
-    )
+    return [keep_covered_alerts(stored[target.alarm_id], target) for target in allowed]
 
 
 def _authorize_digest(call: Call, link: AckLink, *, user: User | None, scope: Scope | None) -> Grant:

@@ -21,10 +21,9 @@ from canopsis.base.translations import Texts
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
-from canopsis.core.event_types.alerts import WITHOUT_KEY
 from canopsis.core.notifications.messages.ack_links import AckLink, LinkUse
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
-from canopsis.core.notifications.paging.action_scope import Target
+from canopsis.core.notifications.paging.action_scope import list_pending_keys
 from canopsis.errors import RequestError, StoreError, TransportError
 from canopsis.store.access import audit
 from canopsis.store.access.users import User
@@ -64,7 +63,7 @@ def select_alarms(grant: Grant, action: ActionName) -> list[tuple[Grant, Alarm]]
 
 def _select_in_group(grant: Grant, action: ActionName) -> list[Alarm]:
     first = grant.alarms[0]
-    pending = [alarm for alarm in grant.alarms if _is_pending(alarm, action, grant.targets[alarm.id])]
+    pending = [alarm for alarm in grant.alarms if list_pending_keys(alarm, action, grant.targets[alarm.id])]
     # Related alarms that have recovered do not justify acting again on a root cause that is already handled.
     if not any(alarm is first or (alarm.state and not alarm.cancel) for alarm in pending):
         for kind, reason in (("ack", "already_acknowledged"), ("snooze", "already_snoozed")):
@@ -76,21 +75,6 @@ def _select_in_group(grant: Grant, action: ActionName) -> list[Alarm]:
     has_followers = any(_is_with_cause(grant, alarm) for alarm in pending)
     renews_cause = action == "ack" and has_followers and pending[0] is not first
     return [first, *pending] if renews_cause else pending
-
-
-def _is_pending(alarm: Alarm, action: ActionName, target: Target) -> bool:
-    if target.alert_ids is not None:
-        return bool(_list_pending_alerts(alarm, action))
-    # A follower's team still gets its page if the follower was only acknowledged along with the cause.
-    only_acked_with_cause = not target.with_cause and "ack" in alarm.with_cause
-    if alarm.ack is not None and not only_acked_with_cause and not alarm.is_paged_since_ack:
-        return False
-    return action == "ack" or alarm.snooze is None
-
-
-def _list_pending_alerts(alarm: Alarm, action: ActionName) -> list[str]:
-    pending = (alert for alert in alarm.alerts if not alert.find_mark("ack") and not alert.find_mark(action))
-    return [alert.id or WITHOUT_KEY for alert in pending]
 
 
 def _is_with_cause(grant: Grant, alarm: Alarm) -> bool:
@@ -158,8 +142,9 @@ def _build_events(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> Ite
         fields["duration"] = choice.duration
     if _is_with_cause(grant, alarm):
         fields[WITH_CAUSE] = True
-    is_whole = grant.targets[alarm.id].alert_ids is None
-    for alert_key in [""] if is_whole else _list_pending_alerts(alarm, choice.action):
+    target = grant.targets[alarm.id]
+    is_whole = target.alert_ids is None
+    for alert_key in [""] if is_whole else list_pending_keys(alarm, choice.action, target):
         # The id is stable, so a double tap or a retry after an unconfirmed publish counts once.
         event_id = blake2b(f"{link.id} {choice.action} {alarm.id}{alert_key}".encode(), digest_size=16).hexdigest()
         event = event_of(ACTIONS[choice.action], alarm, fields, call, event_id)

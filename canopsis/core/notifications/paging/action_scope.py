@@ -1,7 +1,12 @@
 """Finds what an action from a page covers: only the alerts whose escalation sent that page."""
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import firing_alerts, worst
+from canopsis.core.event_types.alerts import WITHOUT_KEY
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Member, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
@@ -87,3 +92,28 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     if any(pages) and any(page.destination in each.responsible for each in escalations):
         return True
     return find_own_claim(problem, page.claims, decision.group) is not None
+
+
+def keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:
+    """Return an alarm with only the alerts that a target covers, and with their state and text."""
+    if target.alert_ids is None:
+        return alarm
+    alerts = [alert for alert in firing_alerts(alarm) if alert.id in target.alert_ids]
+    if (shown := worst(alerts)) is None:
+        return structs.replace(alarm, alerts=[])
+    return structs.replace(alarm, alerts=alerts, state=shown.state, output=shown.output, team=shown.team or alarm.team)
+
+
+def list_pending_keys(alarm: Alarm, action: Literal["ack", "snooze"], target: Target) -> list[str]:
+    """Return the keys of the alerts that an action from a page would change. The empty key stands for the whole alarm.
+
+    ``alarm`` is the result of ``keep_covered_alerts``. What somebody has acknowledged or snoozed is left alone.
+    """
+    if target.alert_ids is not None:
+        pending = (alert for alert in alarm.alerts if not alert.find_mark("ack") and not alert.find_mark(action))
+        return [alert.id or WITHOUT_KEY for alert in pending]
+    # A follower's team still gets its page if the follower was only acknowledged along with the cause.
+    only_acked_with_cause = not target.with_cause and "ack" in alarm.with_cause
+    is_acknowledged = alarm.ack is not None and not only_acked_with_cause and not alarm.is_paged_since_ack
+    is_snoozed_again = action == "snooze" and alarm.snooze is not None
+    return [] if is_acknowledged or is_snoozed_again else [""]
