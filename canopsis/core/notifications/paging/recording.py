@@ -1,6 +1,6 @@
 """Records each change of an alarm in its paging history, with the rules that apply to each of its alerts."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 
 import msgspec
 from msgspec import structs
@@ -101,7 +101,10 @@ class Recorder:
             last = known.spans[-1]
             span = self._build_span(alarm, alert, snapshot, at=last.at, previous=last, lag=last.lag)
             late |= {rule: self._saved_at.get(rule, 0.0) for rule in _list_rules(span) - _list_rules(last)}
-            alerts[alert.id] = _describe(structs.replace(known, spans=(*known.spans[:-1], span)), alarm, alert)
+            known = structs.replace(known, spans=(*known.spans[:-1], span))
+            if excluded := _list_rules(last) - _list_rules(span):
+                known = _forget_rules(known, excluded)
+            alerts[alert.id] = _describe(known, alarm, alert)
         late = {rule: at for rule, at in late.items() if rule in self._reporting_ids}
         return structs.replace(
             history, rules_hash=self.rules_hash, alerts=tuple(alerts.values()), matched_late=late or None
@@ -358,6 +361,21 @@ def _continue_history(earlier: PagingHistory | None, alarm: Alarm, now: float) -
 
 def _list_rules(span: AlertSpan) -> set[str]:
     return {rule for route in span.routes for rule in route.rules}
+
+
+def _forget_rules(alert: AlertHistory, rule_ids: Set[str]) -> AlertHistory:
+    """End an alert's problems under the rules that an edit has taken it out of. *Unknown* must not continue them."""
+
+    def remove_from(route: Route) -> Route:
+        rules = tuple(rule for rule in route.rules if rule not in rule_ids)
+        continuing = tuple(rule for rule in route.continuing if rule not in rule_ids)
+        return structs.replace(route, rules=rules, continuing=continuing)
+
+    return structs.replace(
+        alert,
+        spans=tuple(structs.replace(span, routes=tuple(map(remove_from, span.routes))) for span in alert.spans),
+        folded=tuple(problem for problem in alert.folded if problem.rule not in rule_ids),
+    )
 
 
 def _describe(known: AlertHistory, alarm: Alarm, alert: Alert) -> AlertHistory:
