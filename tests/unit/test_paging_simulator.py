@@ -64,6 +64,7 @@ REGRESSIONS = {
     "the end of a state set by hand does not end a snooze": 101011920,
     "an acknowledgement ends with its problem while the state is set by hand": 700002374,
     "an acknowledgement from a page about a snoozed cause ends with that cause": 800002899,
+    "alarms keep their timers when the resolved alarm that linked them is forgotten": 700002347,
 }
 
 

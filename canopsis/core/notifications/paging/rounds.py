@@ -266,6 +266,10 @@ class Pager:
             if alarm.id not in newest or not (is_busy or history.id in decision.unfinished):
                 self.tracker.remove(alarm.id)
                 released += [entry.id for entry in entries]
+        if not alarm_ids <= self.tracker.alarms.keys():
+            # The dropped alarms may have been the only link between others, which then need a timer each.
+            for remaining in self.tracker.find_groups(sorted(alarm_ids)):
+                self.tracker.wake_group_at(remaining, decision.group.wake_at)
         return released
 
 

@@ -150,11 +150,14 @@ class Tracker:
         for member, at in group.due_times.items():
             for alarm in member.alarms:
                 self.wake_at(alarm.id, at)
-        if group.wake_at < inf:
-            # An alarm that is open, or was resolved last, stays at least as long as the others.
-            alarms = (member.alarm for member in group.members)
+        self.wake_group_at([member.alarm.id for member in group.members], group.wake_at)
+
+    def wake_group_at(self, alarm_ids: Iterable[str], at: float) -> None:
+        """Set one timer for linked alarms, on one that stays at least as long as the others."""
+        if at < inf:
+            alarms = (self.alarms[alarm_id] for alarm_id in alarm_ids)
             last = max(alarms, key=lambda alarm: (alarm.history.closed_at or inf, not self._can_screen(alarm)))
-            self.wake_at(last.id, group.wake_at)
+            self.wake_at(last.id, at)
 
     def list_screenable(self, alarm_ids: Iterable[str]) -> set[str]:
         return {alarm.id for alarm in filter(None, map(self.alarms.get, alarm_ids)) if self._can_screen(alarm)}
