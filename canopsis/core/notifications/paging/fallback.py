@@ -66,10 +66,14 @@ class Fallback:
         attempts = [page.entry.at for page in escalation.list_attempts(problem)]
         problem.state = "waiting"
         problem.verdict = Verdict("joined" if not attempts and escalation.awaits_summary(problem) else "delivering")
+        own = (cover.page for cover in problem.covers if cover.is_current and cover.is_severe and cover.claim)
+        sent = [page for page in own if page.entry.destination != NO_DESTINATION]
         if not escalation.counting:
             # Its fallback may have failed before another rule came to have a page on its way.
-            own = (cover.page for cover in problem.covers if cover.is_current and cover.is_severe and cover.claim)
-            attempts = [page.entry.at for page in own if page.has_failed and page.entry.destination != NO_DESTINATION]
+            attempts = [page.entry.at for page in sent if page.has_failed]
+        elif not any(page.is_delivered for page in sent):
+            # The attempts of an earlier step or shift count too.
+            attempts += [page.entry.at for page in sent]
         since = min(attempts, default=now if reach else escalation.step_at)
         # One deadline spans all steps, so that several slow ones in a row cannot postpone the mark.
         deadline = since + DELIVERY_TIMEOUT
