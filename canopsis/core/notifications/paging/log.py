@@ -201,7 +201,8 @@ class Log:
             if entry.at >= before or entry.result == "pending":
                 continue
             escalations = tuple((claim.rule, claim.owners) for claim in entry.claims)
-            key = entry.history, entry.destination, entry.channel, entry.kind, entry.result, escalations
+            is_fallback = entry.occasion == "fallback"
+            key = entry.history, entry.destination, entry.channel, entry.kind, is_fallback, entry.result, escalations
             mentions = {(entity_id, alert_id) for entity_id, alerts in entry.mentions.items() for alert_id in alerts}
             # The first entry of a thread has the id under which a pager knows the incident.
             is_first = any(first is entry for first in self.find_thread(entry.history, entry.destination)[:1])
