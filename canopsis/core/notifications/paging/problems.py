@@ -66,6 +66,8 @@ class Problem:
         former_cause: The cause that it has outlasted.
         due_at: When its failures add up to the rule's ``after``.
         ready_at: The same, or when its last mute ends or the rule's hours begin, if that is later.
+        needed_at: Whoever has had a page about it since then needs no other. That is ``ready_at``, unless an edit has
+            given it its rule: adding a rule does not page those again who already know.
         restarted_at: Earlier pages belong to an escalation that a mute or the end of the rule's hours has ended.
         hours: The rule's present or last hours, if the problem fell due before their end.
         mutes: Its own mutes, and those of its causes that cover it.
@@ -85,6 +87,7 @@ class Problem:
     former_cause: Member | None = None
     due_at: float = NEVER
     ready_at: float = NEVER
+    needed_at: float = NEVER
     restarted_at: float = 0.0
     hours: Period | None = None
     mutes: list[MutePeriod] = field(default_factory=list)
@@ -309,7 +312,8 @@ def _find_ready_time(problem: Problem, group: Group) -> None:
         starts = (max(failure.start, flapping_at) for failure in timeline.failures if flapping_at < failure.end)
         problem.due_at = min(problem.due_at, next(starts, NEVER))
     edited_at = history.matched_late.get(rule.id, 0.0) if history.matched_late else 0.0
-    due_at = max(problem.due_at, edited_at + rule.act.after) if timeline.began_at < edited_at else problem.due_at
+    began_before_edit = timeline.began_at < edited_at
+    due_at = max(problem.due_at, edited_at + rule.act.after) if began_before_edit else problem.due_at
 
     problem.restarted_at, delayed_until = timeline.unmuted_at, 0.0
     for period in problem.mutes:
@@ -338,6 +342,8 @@ def _find_ready_time(problem: Problem, group: Group) -> None:
         if problem.hours is None:
             problem.ready_at = NEVER
             problem.verdict = Verdict("off_hours", until=upcoming.start if upcoming else None)
+    if problem.hours is not None:
+        problem.needed_at = max(delayed_until, problem.restarted_at) if began_before_edit else problem.ready_at
 
     problem.past = _find_past(problem)
     if not timeline.is_failing:
@@ -390,7 +396,7 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
         claim = find_own_claim(problem, entry.claims, group)
         if claim is None and entry.kind == "page" and entry.at >= timeline.ends_at:
             continue  # It is about a later problem of the same alert.
-        is_timely = claim is not None or entry.at >= problem.ready_at - DUPLICATE_WINDOW
+        is_timely = claim is not None or entry.at >= problem.needed_at - DUPLICATE_WINDOW
         is_milder = WEIGHTS[mention.state] < WEIGHTS[problem.alert_state]
         is_less_urgent = 0 < mention.urgency < timeline.latest.urgency
         yield _build_cover(
@@ -414,9 +420,10 @@ def _find_about(problem: Problem, stay: Stay, group: Group) -> Iterator[Cover]:
         is_report = stay is problem.stay and entry.at >= problem.timeline.break_at
         if not (since <= entry.at <= stay.end or is_report):
             continue
-        claim = find_own_claim(problem, entry.claims, group)
+        # A problem that left the group before it was due begins its own escalation.
+        claim = find_own_claim(problem, entry.claims, group) if stay is problem.stay or was_due else None
         lead = DUPLICATE_WINDOW + (COVERS_JOINERS_FOR if entry.at < joined_at else 0.0)
-        is_timely = claim is not None or entry.at >= problem.ready_at - lead
+        is_timely = claim is not None or entry.at >= problem.needed_at - lead
         # An alarm that outlasts its cause is paged again, but not after the rule's hours.
         is_after_hours = problem.hours is not None and problem.hours.stop <= stay.end
         is_timely &= stay is problem.stay or is_after_hours
