@@ -141,15 +141,6 @@ def _start_escalations(
         else:
             by_goal.setdefault((key, goal), []).append(problem)
 
-    waiting = []
-    for problem, (key, goal, wait) in waits_by_problem.items():
-        # A similar alert has nothing to gain by waiting while the same people are paged about its group anyway.
-        if problem.subject == problem.member.phase.similar and (key, goal) in by_goal:
-            by_goal[key, goal].append(problem)
-        else:
-            problem.state, problem.verdict = "waiting", wait
-            waiting.append(problem)
-
     def advance() -> list[Escalation]:
         escalations = [Escalation(same, goal, group, paused.get(key, ())) for (key, goal), same in by_goal.items()]
         for escalation in escalations:
@@ -157,6 +148,17 @@ def _start_escalations(
         return escalations
 
     escalations = advance()
+    # A problem has nothing to gain by waiting while the same people are paged about its subject anyway.
+    paging = {item for item, escalation in zip(by_goal, escalations, strict=True) if escalation.owes_new_page}
+    waiting = []
+    for problem, (key, goal, wait) in waits_by_problem.items():
+        if (key, goal) in (by_goal if problem.subject == problem.member.similar else paging):
+            by_goal[key, goal].append(problem)
+        else:
+            problem.state, problem.verdict = "waiting", wait
+            waiting.append(problem)
+    if len(waiting) < len(waits_by_problem):
+        escalations = advance()
     unexcused = [item for item in left_to_cause if not _leave_to_cause(item[0], escalations, by_alarm, group)]
     for problem, key, goal in unexcused:
         by_goal.setdefault((key, goal), []).append(problem)

@@ -118,6 +118,10 @@ class Escalation:
         return self._covers.keys()
 
     @property
+    def owes_new_page(self) -> bool:
+        return any(page.new for page in self.owed.values())
+
+    @property
     def must_reach_person(self) -> bool:
         return self.names_people or self.rule.rule.notifier in PAGER_NOTIFIERS
 
@@ -242,7 +246,7 @@ class Escalation:
         for destination in audience.destinations.values():
             first_occasion: Occasion = "escalation" if step else "problem"
             if step <= self.logged_step:
-                first_occasion = "handover" if self._is_new_on_call(destination) else "problem"
+                first_occasion = "handover" if self._is_new_on_call(destination, step, taken_at) else "problem"
             self._page(destination, audience, self.problems, step=step, first_occasion=first_occasion)
         return audience
 
@@ -293,9 +297,16 @@ class Escalation:
             self._off_call |= audience.destinations.keys() - present.destinations.keys()
         return audience
 
-    def _is_new_on_call(self, destination: Destination) -> bool:
+    def _is_new_on_call(self, destination: Destination, step: int, taken_at: float) -> bool:
+        """Whether a destination has taken over since a step was taken. It may also just have waited for a summary."""
+        if not destination.via_rota:
+            return False
         earlier = [cover.page.entry for problem in self.problems for cover in problem.covers if cover.claim]
-        return destination.via_rota and all(entry.contact != destination.contact for entry in earlier)
+        if any(entry.contact == destination.contact for entry in earlier):
+            return False
+        was_on_call = self.directory.audience(self.rule.steps[step].to, self.owners, taken_at).destinations
+        has_other_recipient = any(entry.via_rota for entry in earlier)
+        return has_other_recipient or destination.name not in was_on_call
 
     def _watch_own_notifier(self) -> None:
         """A rule with a notifier has queued its message with the alarm's change. Only its result is left to watch."""
@@ -371,7 +382,7 @@ class Escalation:
         # The first of a group of similar alerts may have been paged while it was still alone.
         history_ids = {head.history.id for head in heads}.union(self._group.similar_histories.get(self.subject, ()))
         # Alarms that only have a former cause in common are no summary of each other.
-        subject = self.subject if self.goal is Goal.REPORT or heads[0].phase.similar else None
+        subject = self.subject if self.goal is Goal.REPORT or heads[0].similar else None
         return [
             page
             for page in self._group.log.pages_to(name)
@@ -411,7 +422,7 @@ class Escalation:
         ready_at = min(max(problem.ready_at, problem.timeline.renewed_at) for problem in new)
         if self.goal is not Goal.REPORT:
             # Other pages, such as reminders, would have named a similar alert that had joined before them.
-            waits_after_any = self.subject == head.phase.similar
+            waits_after_any = self.subject == head.similar
             earlier = [
                 page
                 for page in earlier

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import takewhile
 from math import inf
 from typing import NamedTuple
 
@@ -126,6 +127,12 @@ class Member:
         return not self.history.closed_at
 
     @cached_property
+    def similar(self) -> str:
+        """The key of its group of similar alerts. For paging, the last member that still fails remains in its group."""
+        failing = takewhile(lambda phase: phase.is_failing and not phase.cause, reversed(self.history.phases))
+        return self.phase.similar or next((phase.similar for phase in failing if phase.similar), "")
+
+    @cached_property
     def state(self) -> int:
         return max((alert.spans[-1].state for alert in self.history.alerts), key=WEIGHTS.__getitem__, default=0)
 
@@ -195,8 +202,8 @@ class Group:
         """The ids of the histories in each group of similar alerts."""
         by_key: dict[str, set[str]] = {}
         for member in self.members:
-            if member.phase.similar:
-                by_key.setdefault(member.phase.similar, set()).add(member.history.id)
+            if member.similar:
+                by_key.setdefault(member.similar, set()).add(member.history.id)
         return by_key
 
     def wake_by(self, at: float) -> None:

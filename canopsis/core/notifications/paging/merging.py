@@ -149,7 +149,7 @@ class _PageBuilder:
         """Return the alarm that the page is about: the cause, or else the destination's own worst alert."""
         problems = self._active or self._ended
         new = set(self._new)
-        if not (problems[0].cause or problems[0].member).phase.similar:
+        if not (problems[0].cause or problems[0].member).similar:
             # Of the alarms that have outlasted a cause, it is about those that the destination does not know of.
             heads = {problem.cause or problem.member for problem in new}
             problems = [problem for problem in problems if (problem.cause or problem.member) in heads] or problems

@@ -243,16 +243,16 @@ def _choose_subject(problem: Problem, stays: list[Stay], group: Group) -> None:
 
     # The followers that outlast their cause share their messages, and so do their own followers.
     head = problem.cause or member
-    outlasted = _find_outlasted(head, problem.rule.act.after)
-    problem.subject = f"after {outlasted.history.id}" if outlasted else head.phase.similar or head.history.id
+    outlasted = _find_outlasted(head, stays if head is member else head.stays, problem.rule.act.after)
+    problem.subject = f"after {outlasted.history.id}" if outlasted else head.similar or head.history.id
 
 
-def _find_outlasted(member: Member, after: float) -> Member | None:
+def _find_outlasted(member: Member, stays: Sequence[Stay], after: float) -> Member | None:
     """Return the cause that an alarm has left during its present failure, if it had failed for ``after`` by then."""
-    if not member.stays:
+    if not stays:
         return None
-    stay, began_at = member.stays[-1], member.find_last_failure(NEVER)
-    has_left = not member.phase.cause or stay.recovered_at != NEVER or not stay.cause.is_open
+    stay, began_at = stays[-1], member.find_last_failure(NEVER)
+    has_left = member.phase.cause != stay.cause.alarm.id or stay.recovered_at != NEVER or not stay.cause.is_open
     return stay.cause if has_left and began_at <= stay.recovered_at and began_at + after <= stay.end else None
 
 
@@ -415,6 +415,7 @@ def _find_about(problem: Problem, stay: Stay, group: Group) -> Iterator[Cover]:
     # The recipients of a cause that somebody has muted believe that they have seen everything.
     marks = (mute for _, _, mute in stay.cause.mute_periods if mute.reason not in ("maintenance", "pending"))
     since = max([joined_at - COVERS_JOINERS_FOR, *(mark.at for mark in marks if mark.at < joined_at)])
+    was_due = problem.ready_at <= stay.end
     for page in group.log.pages_about(stay.cause.history.id):
         entry = page.entry
         is_report = stay is problem.stay and entry.at >= problem.timeline.break_at

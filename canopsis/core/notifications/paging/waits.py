@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from canopsis.core.alarms.paging_history import NEVER
-from canopsis.core.notifications.paging.group import Group, Stay
+from canopsis.core.notifications.paging.group import RECOVERY_GRACE, Group, Stay
 from canopsis.core.notifications.paging.manual_pages import list_requests
 from canopsis.core.notifications.paging.problems import EscalationKey, Problem
 from canopsis.core.notifications.verdicts import Verdict
@@ -43,7 +43,7 @@ def index_upcoming_similar(problems: Iterable[Problem], group: Group) -> dict[Es
     upcoming: dict[EscalationKey, list[float]] = {}
     for problem in problems:
         is_soon = group.now < problem.ready_at <= group.now + MAX_SIMILAR_WAIT
-        if is_soon and problem.subject == problem.member.phase.similar and problem.timeline.is_failing:
+        if is_soon and problem.subject == problem.member.similar and problem.timeline.is_failing:
             upcoming.setdefault(problem.escalation_key, []).append(problem.ready_at)
     return upcoming
 
@@ -55,9 +55,11 @@ def find_wait(problem: Problem, group: Group, upcoming: Mapping[EscalationKey, S
     # An escalation that is running goes on. One that would begin again can wait, because somebody knows.
     is_running = any(cover.is_current and cover.claim for cover in problem.covers)
     if not is_running and any(cover.is_counting and cover.page.is_delivered for cover in problem.covers):
-        for stay in _list_recoveries(problem):
-            if not group.has_passed(stay.end):
-                return Verdict("recovering", until=stay.end)
+        # A follower can have moved on to another cause since its first one recovered.
+        earlier = (stay for stay in problem.member.stays if problem.timeline.began_at <= stay.recovered_at < NEVER)
+        for stay in (*_list_recoveries(problem), *earlier):
+            if not group.has_passed(until := stay.recovered_at + RECOVERY_GRACE):
+                return Verdict("recovering", until=until)
     if problem.has_begun:
         return None if is_running else _wait_after_return(problem, group)
     if problem.member.history.is_manual:
