@@ -61,12 +61,12 @@ def summary_periods(facts: Facts, problem: Problem, other_recipients: Roster) ->
     return Periods((joined, at + SUMMARY_INTERVAL) for at in sent_at for joined in joins if at <= joined)
 
 
-def similar_summary_periods(facts: Facts, problem: Problem) -> Periods:
+def similar_summary_periods(facts: Facts, problem: Problem, other_recipients: Roster) -> Periods:
     """Return when a similar alert waits for the next summary, because its group has paged its recipients before."""
     check = problem.check
     if not check.similar:
         return NEVER
-    recipients = facts.staff.roster((*problem.addresses, *facts.staff.fallback), check.team)
+    recipients = facts.staff.roster((*problem.addresses, *facts.staff.fallback), check.team) | other_recipients
     in_group = union(check.similar.values()).shifted(ends_by=SUMMARY_INTERVAL)
     waits = NEVER
     for joined in (problem.lasted - problem.muted).starts:
@@ -171,7 +171,8 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
     late -= check.flapping - problem.failing.shifted(starts_by=STAYED_DOWN)
     grace = grace_periods(check)
     retrying = Periods((message.created, min(message.delivered, message.failed)) for message, _ in messages)
-    summaries = summary_periods(facts, problem, other_recipients) | similar_summary_periods(facts, problem)
+    summaries = summary_periods(facts, problem, other_recipients)
+    summaries |= similar_summary_periods(facts, problem, other_recipients)
     common_reasons = union([facts.grouping_lag, summaries, grace, *check.causes.values()])
     has_reason = union([common_reasons, retrying, repair_periods(facts, problem)])
     for kind, waits in (("silence", silent), ("page_late", late - silent)):

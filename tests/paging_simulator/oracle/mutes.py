@@ -47,7 +47,13 @@ def all_checks(facts: Facts) -> list[Check]:
 def ends_with(mute: Mute, problem: Problem) -> bool:
     """An acknowledgement "also ends with its problem". One that lasts "until it is OK" may go on."""
     action = mute.action
-    return bool(action) and action.action == "ack" and not action.until_ok and problem.start <= action.at < problem.end
+    return bool(action) and action.action == "ack" and not action.until_ok and was_acted_on(problem, action)
+
+
+def was_acted_on(problem: Problem, action: Action) -> bool:
+    """Whether an action came during a problem. One that began with an edit has been failing since before that."""
+    failure = problem.check.failing.span_at(problem.start) if problem.began_with_edit else None
+    return (failure or (problem.start,))[0] <= action.at < problem.end
 
 
 def failed_before(failing: Periods) -> dict[float, float]:
@@ -151,7 +157,11 @@ def find_mute(facts: Facts, problems: list[Problem], action: Action, check: Chec
     if action.action == "ack":
         # Each rule has its own problem. When one ends, the others may keep the acknowledgement or lose it.
         own = (problem for problem in problems if check in (problem.check, facts.checks[problem.check.entity]))
-        may_end += [problem.end for problem in own if problem.start <= action.at < problem.end]
+        may_end += [problem.end for problem in own if was_acted_on(problem, action)]
+        if facts.observations.requests:
+            # Whoever is paged by hand can acknowledge again, and has then seen only the state of that time.
+            pressed = (other.at for other in facts.observations.page_actions if other.at > action.at)
+            may_end += map(check.next_worsening, pressed)
         if check.similar or not action.states:
             # The timeout of a rule for other alerts of the same group or alarm may apply.
             may_end += [action.at + rule.ack_timeout for rule, _ in saved_rules(facts) if rule.ack_timeout]
@@ -159,6 +169,8 @@ def find_mute(facts: Facts, problems: list[Problem], action: Action, check: Chec
         # What a follower's team does from a page about the cause may end with that cause, or go on.
         may_end += union(check.listed_under.values()).ends
     may_end = [at for at in may_end if action.at < at < min(end, closed) and check.state_at(at)]
+    # A snooze ends with its alarm, so a check that returns while it would still run is no longer muted.
+    may_end += [at for at in [check.next_new_problem(action.at)] if closed <= at < end]
     periods = between(action.at, min(end, closed))
     return Mute(periods, periods & between(0, min(may_end, default=inf)), (end, *may_end), action)
 
@@ -223,7 +235,8 @@ def add_page_action(facts: Facts, problems: list[Problem], pressed: PageAction) 
     }
     for entity, alerts in firing.items():
         causes = (name for name, periods in facts.checks[entity].listed_under.items() if pressed.at in periods)
-        with_cause = not covered_entities.isdisjoint(causes)
+        # Unless the action must cover the cause, it can be the follower's own acknowledgement.
+        with_cause = any(name in covered_entities and all(map(covered.get, firing[name])) for name in causes)
         action = Action(pressed.at, entity, pressed.action, with_cause, pressed.duration)
         own = [alert for alert in facts.alerts[entity] if alert in covered]
         for alert in own:
@@ -246,7 +259,8 @@ def find_escalated_alerts(
         has_joined = alert.entity in page.entities or any(
             pressed.at in alert.listed_under.get(name, ()) for name in page.entities
         )
-        addresses = (*problem.addresses, *(staff.fallback if page.is_step else ()))
+        may_be_for_fallback = page.is_step or page.rule == problem.rule.id
+        addresses = (*problem.addresses, *(staff.fallback if may_be_for_fallback else ()))
         on_call = staff.roster(addresses, alert.team).get(page.destination, NEVER)
         is_current = problem.start <= pressed.at and page.created < problem.end
         if not ((alert in named or has_joined) and is_current and on_call.overlaps(page.created - ON_TIME, pressed.at)):

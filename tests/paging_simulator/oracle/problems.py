@@ -98,6 +98,9 @@ def share_escalation(problems: list[Problem]) -> None:
     episodes = failing.shifted(ends_by=RECOVERY)
     for problem in problems:
         shared = failing & between(*episodes.span_at(problem.start))
+        # After an edit, the failures from before it can count towards `after`.
+        edited = (other for other in problems if other.began_with_edit and other.start in shared)
+        shared |= union(other.check.failing & between(0, other.start) for other in edited)
         problem.escalating = problem.failing & shared.after_total(problem.rule.after)
 
 

@@ -175,7 +175,8 @@ class Inbox:
         for message in self._messages:
             is_between = previous.at <= message.created <= page.at and message is not page.message
             says_ended = message.is_past or (message.is_resolution and message.entity == check.entity)
-            if is_between and message.entities & page.message.entities and (says_ended or message.failed <= page.at):
+            is_related = message.entities & (page.message.entities | previous.message.entities)
+            if is_between and is_related and (says_ended or message.failed <= page.at):
                 moments.append(fell_due)
         return moments
 
@@ -275,7 +276,11 @@ class Inbox:
             # An alert that shares its alarm has also joined when it falls due, or when it returns.
             shares_alarm = is_own and any(alert.key for alert in self._facts.alerts[check.entity])
             joins = [at for at in joins if named.at <= at <= page.at + ROUNDING] if shares_alarm else []
-        summaries = (other for other in self._earlier_pages(problem) if other.is_summary)
+        resolutions = (
+            other.created for other in self._messages if other.is_resolution and other.entity == page.subject
+        )
+        began_at = max((at for at in resolutions if at < page.at), default=0.0)
+        summaries = (other for other in self._earlier_pages(problem) if other.is_summary and other.at > began_at)
         last_at = next((other.at for other in summaries if other.subject == page.subject), -inf)
         if not joins or page.at - last_at < SUMMARY_INTERVAL - ON_TIME:
             return None
@@ -317,9 +322,9 @@ def is_about(page: Message, alert: Check) -> bool:
 
 
 def root_of(problem: Problem, page: Page) -> str:
-    """Return the entity whose escalation a problem is a part of: its cause, or its own."""
-    causes = problem.check.listed_under.items()
-    return next((name for name, periods in causes if page.at in periods), problem.check.entity)
+    """Return the entity whose escalation a page is a part of: the problem's cause if it names that, or its own."""
+    causes = (name for name, periods in problem.check.listed_under.items() if page.at in periods)
+    return next((name for name in causes if name in page.message.entities), problem.check.entity)
 
 
 def due_periods(problem: Problem) -> Periods:

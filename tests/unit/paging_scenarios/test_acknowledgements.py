@@ -1,6 +1,19 @@
 """An acknowledgement covers only the problem and the people that it was meant for."""
 
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, DeleteRule, Host, Report, Rule, Step
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    WARNING,
+    Act,
+    DeleteRule,
+    Host,
+    PageByHand,
+    Report,
+    Rota,
+    Rule,
+    SaveRule,
+    Step,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 SITE = {
@@ -116,3 +129,79 @@ def test_a_snooze_from_a_page_does_not_shorten_that_of_an_alert_which_it_only_li
         **SITE,
     )
     assert list_pages(observations) == [("dave-phone", "db1/disk")] * 2
+
+
+def test_an_acknowledgement_by_the_team_of_a_follower_outlasts_the_cause():
+    assert_guarantee_holds(
+        Report(at("05:55:38.1"), "sw1", CRITICAL),
+        Report(at("05:55:47.8"), "sw1-h0", CRITICAL),
+        Report(at("05:55:59.9"), "sw1-h1", CRITICAL),
+        Act(at("06:09:22.726"), "sw1", "ack", on_cause=True, with_followers=True),
+        Act(at("06:16:22.898"), "sw1-h0", "ack", from_page="boss-phone"),
+        Report(at("06:25:37.9"), "sw1", OK),
+        rules=(Rule("rule0", to=("alarm:team",), after=300, escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"), Host("sw1-h1", parent="sw1", team="dba")),
+        rotas=(
+            Rota("ops", ("alice",), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        per_minute=1,
+    )
+
+
+def test_a_check_that_returns_after_its_snoozed_alarm_was_resolved_is_paged():
+    assert_guarantee_holds(
+        Report(at("15:51:20.3"), "sw1-h1/http", CRITICAL),
+        Report(at("16:05:58"), "sw1-h1/http", OK),
+        Report(at("16:07:12.4"), "sw1-h1/http", CRITICAL),
+        Report(at("16:17:24.8"), "sw1-h1/http", OK),
+        Report(at("16:21:18.3"), "sw1-h1/http", CRITICAL),
+        Act(at("16:32:36.398"), "sw1-h1/http", "snooze", duration=600, from_page="erin@example.org"),
+        Report(at("16:34:41.8"), "sw1-h1/http", OK),
+        Report(at("16:38:26.1"), "sw1-h1/http", CRITICAL),
+        rules=(
+            Rule(
+                "rule1", to=("rota:ops", "ops-chat"), escalate=(Step(300, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )
+
+
+def test_the_fallback_acknowledges_from_a_reminder():
+    assert_guarantee_holds(
+        Report(at("05:54:49"), "sw1-h0/sql", CRITICAL),
+        Report(at("05:54:51"), "sw1-h0/sql", OK),
+        SaveRule(at("05:54:54.8"), Rule("rule1", to=("rota:ops",))),
+        Report(at("05:56:06.8"), "sw1-h0/sql", CRITICAL),
+        Report(at("05:57:11.9"), "sw1-h0/sql", CRITICAL),
+        Report(at("05:57:15.7"), "sw1-h0/sql", OK),
+        Report(at("05:58:25.9"), "sw1-h0/sql", CRITICAL),
+        Act(at("06:04:18.898"), "sw1-h0/sql", "ack", from_page="ops-chat"),
+        Act(at("06:22:01.409"), "sw1-h0/sql", "snooze", on_cause=True, duration=120),
+        rules=(),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+        flapping=(3, 600),
+    )
+
+
+def test_a_second_acknowledgement_in_a_milder_state_ends_when_the_state_gets_worse():
+    assert_guarantee_holds(
+        Report(at("15:18:34.7"), "sw1-h2", CRITICAL),
+        Act(at("15:21:15.501"), "sw1-h2", "ack", on_cause=True, with_followers=True),
+        Report(at("15:21:40.4"), "sw1-h2", WARNING),
+        PageByHand(at("15:26:51.15"), "sw1-h2", to="contact:boss"),
+        Act(at("15:32:05.798"), "sw1-h2", "ack", from_page="boss-phone"),
+        Report(at("15:36:34"), "sw1-h2", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )

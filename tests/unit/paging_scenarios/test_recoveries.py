@@ -2,7 +2,20 @@
 
 import pytest
 
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Report, Rule
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Act,
+    Channel,
+    Host,
+    Outage,
+    Report,
+    Rota,
+    Rule,
+    SaveRule,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 SERVICES = ("db1/disk", "db1/http", "db1/sql")
@@ -107,3 +120,62 @@ def test_a_recovery_is_one_message_unless_the_resolution_is_far_off(resolve_dela
         **SITE | {"resolve_delay": resolve_delay},
     )
     assert [message.happened[0] for message in observations.messages[1:]] == expected
+
+
+def test_a_follower_that_moves_to_another_cause_gets_time_to_recover_with_the_first():
+    assert_guarantee_holds(
+        Report(at("17:40:51.1"), "sw2-h0/sql", CRITICAL),
+        Report(at("17:40:52.1"), "shop", CRITICAL),
+        Report(at("17:41:03.9"), "sw1-h1/http", CRITICAL),
+        Report(at("19:32:58.1"), "sw2-h0/sql", OK),
+        Report(at("19:33:37.5"), "shop", OK),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat")),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="net"),
+            Host("sw1-h1", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+            Host("shop", team="web"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )
+
+
+def test_a_follower_that_left_its_group_before_it_was_due_starts_its_own_ladder():
+    assert_guarantee_holds(
+        SaveRule(at("05:57:01.1"), Rule("rule1", to=("rota:ops",))),
+        Report(at("07:57:20.9"), "sw1", CRITICAL),
+        Report(at("07:59:58.8"), "sw1", CRITICAL),
+        Report(at("08:02:27.9"), "sw1-h0/http", CRITICAL),
+        Report(at("08:03:46"), "sw1-h0", OK),
+        rules=(),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200),
+            Rota("dba", ("dave",), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        flapping=(3, 600),
+        delays={"http": 120},
+        ladders={"bob": (Channel("bob@example.org"), Channel("bob-sms"), Channel("bob-call", after=1200))},
+    )
+
+
+def test_alarms_that_outlasted_a_cause_keep_their_shared_escalation_under_a_later_one():
+    assert_guarantee_holds(
+        Report(at("07:46:52.5"), "sw2-h1", CRITICAL),
+        Report(at("07:48:28.8"), "sw2-h0/disk", CRITICAL),
+        Report(at("07:48:30.2"), "sw2", UNKNOWN),
+        Report(
+            at("07:50:47.4"), "sw2-h0/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("07:50:48.4"), "sw2-h0/app0", CRITICAL, key="alert2"),
+        Outage(at("07:51:29"), at("08:27:24"), "alice-phone", False),
+        Report(
+            at("07:52:49.2"), "sw2-h0/app3", CRITICAL, key="alert4", format="pagerduty", labels={"severity": "error"}
+        ),
+        Report(at("07:54:43.2"), "sw2-h0", OK),
+        Report(at("07:55:03.8"), "sw2-h0", UNKNOWN),
+        rules=(Rule("rule1", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"), Host("sw2-h1", parent="sw2", team="web")),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave",), 28800)),
+        fallback=("contact:boss", "ops-chat"),
+    )

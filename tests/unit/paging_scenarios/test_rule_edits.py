@@ -1,6 +1,18 @@
 """Rules that are edited while an alert fires."""
 
-from tests.paging_simulator.scenario import CRITICAL, UNKNOWN, Act, Host, Report, Rota, Rule, SaveRule
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Act,
+    Host,
+    Report,
+    Rota,
+    Rule,
+    SaveRule,
+    Step,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
 
 
@@ -16,4 +28,79 @@ def test_an_unknown_alarm_stops_paging_when_its_rule_is_limited_to_critical():
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave",), 28800, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+    )
+
+
+def test_a_second_rule_does_not_page_again_those_who_know_of_the_problem():
+    assert_guarantee_holds(
+        Report(at("05:34:21.5"), "sw2-h0/sql", CRITICAL),
+        Act(at("05:37:23.598"), "sw2-h0/sql", "ack", from_page="carol-phone"),
+        SaveRule(
+            at("05:46:23.2"),
+            Rule("rule3", to=("rota:ops",), states=(CRITICAL,), after=120, escalate=(Step(600, ("rota:ops/2",)),)),
+        ),
+        rules=(
+            Rule(
+                "rule2", to=("rota:ops",), states=(CRITICAL,), escalate=(Step(900, ("rota:ops/2",)),), ack_timeout=300
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 7200)),
+    )
+
+
+def test_a_follower_that_an_edit_adds_to_a_rule_is_covered_by_the_page_about_its_cause():
+    assert_guarantee_holds(
+        Report(at("17:48:58.6"), "sw1", UNKNOWN),
+        Report(at("17:49:07.3"), "sw1-h3", CRITICAL),
+        Report(at("17:49:17.2"), "sw1-h1", UNKNOWN),
+        SaveRule(at("18:07:40.2"), Rule("rule0", to=("alarm:team", "ops-chat"), after=120)),
+        rules=(Rule("rule0", to=("alarm:team",), states=(CRITICAL,)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"), Host("sw1-h3", parent="sw1", team="net")),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 7200)),
+    )
+
+
+def test_a_follower_that_waits_for_a_recovery_is_named_in_a_page_that_is_sent_anyway():
+    assert_guarantee_holds(
+        Report(at("15:59:27.7"), "sw1-h1", CRITICAL),
+        Report(at("15:59:40.1"), "sw1-h1/disk", CRITICAL),
+        Report(at("15:59:46"), "sw1-h1/http", CRITICAL),
+        Report(at("15:59:47"), "shop", CRITICAL),
+        Report(at("16:29:42.5"), "sw1-h1", OK),
+        SaveRule(at("16:34:57.4"), Rule("rule0", to=("pager",))),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="dba"),
+            Host("sw1-h1", parent="sw1"),
+            Host("sw2-h0", parent="sw2"),
+            Host("shop", team="web"),
+            Host("portal", team="dba"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql"), "portal": ("shop",)},
+    )
+
+
+def test_failures_from_before_a_new_rule_count_for_all_alerts_of_the_alarm():
+    assert_guarantee_holds(
+        Report(at("08:43:07.3"), "sw2-h0/app0", CRITICAL, key="alert1"),
+        SaveRule(at("08:43:13.6"), Rule("rule0", to=("rota:ops", "ops-chat"), after=120, terse=True)),
+        Report(at("08:43:24.8"), "sw2-h0/app0", OK, key="alert1"),
+        Report(at("08:43:25.8"), "sw2-h0/app0", CRITICAL, key="alert2", team="dba", lag=3),
+        rules=(),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        page_followers=False,
+    )
+
+
+def test_an_acknowledgement_ends_with_the_problem_of_a_rule_that_was_added_after_it():
+    assert_guarantee_holds(
+        Report(at("04:55:13.5"), "sw1-h2/http", CRITICAL),
+        Act(at("04:57:16.909"), "sw1-h2/http", "ack", on_cause=True, with_followers=True),
+        SaveRule(at("04:59:47.5"), Rule("rule1", to=("rota:ops",), states=(CRITICAL,))),
+        Report(at("05:10:09.6"), "sw1-h2/http", WARNING),
+        Report(at("05:16:12.4"), "sw1-h2/http", CRITICAL),
+        rules=(),
+        hosts=(Host("sw1-h2", parent="sw1"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 14400)),
     )

@@ -1,6 +1,6 @@
 """A group of similar alerts saves messages, and no member stands for another."""
 
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Host, Outage, Report, Rule, Step
+from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Outage, Report, Rule, Step
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 HOSTS = (Host("web1", team="web"), Host("web2", team="web"), Host("db1", team="dba"))
@@ -150,3 +150,34 @@ def test_a_group_that_comes_back_after_its_resolution_sends_one_page_and_one_res
     )
     observations = assert_guarantee_holds(*reports, *RECOVERIES, **SITE)
     assert [message.is_page for message in observations.messages] == [True, False, True, False]
+
+
+def test_an_alert_without_a_team_waits_for_the_summary_of_another_rule():
+    assert_guarantee_holds(
+        Report(at("15:52:06.5"), "sw1-h0/pod", CRITICAL),
+        Report(at("15:53:09.2"), "sw1-h1/pod", CRITICAL),
+        rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("alarm:team",), after=120)),
+        hosts=(Host("sw1-h0", parent="sw1"), Host("sw1-h1", parent="sw1")),
+        groups_bursts=True,
+    )
+
+
+def test_the_first_alert_that_joins_a_new_alarm_is_named_at_once():
+    assert_guarantee_holds(
+        Report(at("13:53:07"), "sw1-h1/app0", CRITICAL, key="alert7", format="alertmanager", started=at("13:53:07")),
+        Report(
+            at("13:53:39.1"), "sw1-h1/app0", CRITICAL, key="alert4", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(
+            at("13:54:38.9"), "sw1-h1/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Act(at("14:00:17.948"), "sw1-h1/app0", "resolve"),
+        Report(
+            at("14:00:40.1"), "sw1-h1/app0", CRITICAL, key="alert4", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(
+            at("14:01:39.9"), "sw1-h1/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        rules=(Rule("rule1", to=("pager",)),),
+        hosts=(Host("sw1-h1", parent="sw1"),),
+    )

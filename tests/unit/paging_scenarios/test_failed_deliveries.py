@@ -1,0 +1,93 @@
+"""Receivers that are unavailable, or that reject a page."""
+
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    Absence,
+    Host,
+    Outage,
+    Override,
+    Report,
+    Rota,
+    Rule,
+    Step,
+    Window,
+)
+from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
+
+
+def test_the_time_until_nobody_notified_does_not_start_again_with_the_next_step():
+    assert_guarantee_holds(
+        Outage(at("15:37:23"), at("16:38:41"), "ops-chat", False),
+        Outage(at("15:37:23"), at("16:38:41"), "bob@example.org", False),
+        Window(at("15:37:47"), at("16:15:12"), host="sw1-h0"),
+        Report(
+            at("15:55:27"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(900, ("rota:ops",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+    )
+
+
+def test_the_time_until_nobody_notified_does_not_start_again_with_a_handover():
+    assert_guarantee_holds(
+        Absence(at("15:37:48"), at("18:04:08"), "dave"),
+        Window(at("15:54:53"), at("16:07:53"), host="sw2-h1"),
+        Report(at("15:55:10.9"), "sw2-h1", CRITICAL),
+        Override(at("16:04:31"), at("16:10:52"), "ops", "dave"),
+        Outage(at("16:06:11"), at("20:00:38"), "carol@example.org", True),
+        Outage(at("16:06:11"), at("20:00:38"), "carol-phone", False),
+        Outage(at("16:06:11"), at("20:00:38"), "bob@example.org", False),
+        rules=(Rule("rule0", to=("rota:ops",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200),
+            Rota("dba", ("dave",), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )
+
+
+def test_a_chat_room_learns_only_once_that_the_person_was_not_reached():
+    assert_guarantee_holds(
+        Outage(at("07:45:31"), at("08:09:16"), "web-chat", False),
+        Outage(at("07:45:31"), at("08:09:16"), "bob@example.org", True),
+        Report(at("07:46:53"), "sw1-h1/sql", CRITICAL),
+        Report(at("07:49:20.2"), "sw1", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat"), after=30),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+    )
+
+
+def test_an_alarm_is_paged_again_after_a_report_that_the_other_alarm_of_its_page_has_ended():
+    assert_guarantee_holds(
+        Report(at("11:40:12.3"), "sw2-h0/sql", CRITICAL),
+        Report(at("11:40:26.4"), "sw1-h1/http", CRITICAL),
+        Report(at("11:40:36.7"), "sw1-h3/http", CRITICAL),
+        Report(at("11:53:56.3"), "sw2-h0/sql", OK),
+        Absence(at("11:54:49"), at("12:53:36"), "erin", replacement="dave"),
+        Outage(at("11:55:37"), at("12:18:20"), "dave-phone", False),
+        Outage(at("11:55:37"), at("12:18:20"), "alice-phone", False),
+        Report(at("12:11:17.2"), "sw1-h1/http", OK),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw1-h3", parent="sw1", team="net"),
+            Host("sw2-h0", parent="sw2", team="web"),
+        ),
+        database="sw2-h0/sql",
+        page_followers=False,
+    )
