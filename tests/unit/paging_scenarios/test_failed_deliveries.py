@@ -3,6 +3,7 @@
 from tests.paging_simulator.scenario import (
     CRITICAL,
     OK,
+    WARNING,
     Absence,
     Host,
     Outage,
@@ -90,4 +91,31 @@ def test_an_alarm_is_paged_again_after_a_report_that_the_other_alarm_of_its_page
         ),
         database="sw2-h0/sql",
         page_followers=False,
+    )
+
+
+def test_the_fallback_of_a_similar_alert_does_not_wait_for_the_summary_of_another_rule():
+    assert_guarantee_holds(
+        Report(
+            at("07:42:59"),
+            "sw2-h0/pod",
+            CRITICAL,
+            key="alert100",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("07:43:40.5"), "sw1-h1/pod", WARNING, key="alert103", team="dba"),
+        Report(at("07:43:54"), "sw1-h0/pod", CRITICAL, key="alert102"),
+        Outage(at("07:46:20"), at("07:52:56"), "pager", False),
+        rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("pager",))),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="web"),
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        groups_bursts=True,
     )

@@ -361,7 +361,8 @@ class Escalation:
     ) -> Occasion | None:
         """Return why to page a destination about problems that it does not know of, or None if they can wait."""
         earlier = self._list_pages_about_subject(name, new)
-        if occasion == "escalation" or not earlier or self.request is not None:
+        is_first_fallback = occasion == "fallback" and all(page.entry.occasion != "fallback" for page in earlier)
+        if occasion == "escalation" or is_first_fallback or not earlier or self.request is not None:
             return occasion
         last = earlier[-1].entry
         have_joined = all(self._has_joined_since(problem, name, last.at) for problem in new)
@@ -372,7 +373,7 @@ class Escalation:
         if not is_worse and not self._group.has_passed(self._find_summary_time(earlier, new)):
             self._postponed.add(name)
             return None
-        if occasion == "fallback" and not (knows_others and any(page.entry.occasion == "fallback" for page in earlier)):
+        if occasion == "fallback" and not knows_others:
             return occasion
         return "new_alerts" if cause is None else "new_followers"
 
