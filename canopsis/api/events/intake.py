@@ -192,7 +192,7 @@ def publish(raws: Sequence[dict[str, Any]], backend: Backend) -> list[ValidEvent
 
 
 def validate_events(
-    raws: Sequence[dict[str, Any] | InvalidEvent],
+    raws: Sequence[dict[str, Any] | InvalidEvent | ValidEvent],
     backend: Backend,
     options: IntakeOptions = _DEFAULT_OPTIONS,
     sender: SenderPermissions = _INTERNAL_SENDER,
@@ -200,17 +200,19 @@ def validate_events(
     """Validate raw events and check the sender's permissions. Raises InvalidEvent if there are too many events.
 
     An element of ``raws`` may be an InvalidEvent from an earlier parsing step. It is reported as rejected.
+    For a ValidEvent, only the permissions are checked.
     """
     if len(raws) > MAX_EVENTS:
         raise InvalidEvent.over_limit("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
     now = backend.now()
     validated = ValidatedBatch()
     ids: dict[str, dict[str, Any]] = {}
-    for index, raw in enumerate(raws):
+    for index, element in enumerate(raws):
+        raw = element.raw if isinstance(element, ValidEvent) else element
         try:
             if isinstance(raw, InvalidEvent):
                 raise raw
-            checked = _validate_event(raw, now, backend, options)
+            checked = element if isinstance(element, ValidEvent) else validate_event(raw, now, backend, options)
             sender.demand_allowed(checked.event)
             if sender.actions is not None and isinstance(checked.event, Action):
                 checked = sender.restrict_action(checked, now)
@@ -284,7 +286,10 @@ def unwrap(payload: object) -> object:
     return payload["event"] if isinstance(payload, dict) and payload.keys() == {"event"} else payload
 
 
-def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: IntakeOptions) -> ValidEvent:
+def validate_event(
+    raw: dict[str, Any], now: float, backend: Backend, options: IntakeOptions = _DEFAULT_OPTIONS
+) -> ValidEvent:
+    """Validate one event, but not its sender's permissions. Raises InvalidEvent."""
     if options.state_scale is not None and raw.get("state_scale") is None:
         raw = raw | {"state_scale": options.state_scale}
     event = normalise(raw, now)

@@ -12,6 +12,7 @@ from flask import Response
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.events import intake as event_intake
 from canopsis.api.events.alert_entities import remember_entities, restore_entities
+from canopsis.api.events.direct_alerts import convert_direct_alerts, is_direct_post
 from canopsis.api.events.intake import ValidatedBatch
 from canopsis.api.events.routes import INTAKE_RESPONSES, EventResult, intake_response
 from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
@@ -87,13 +88,17 @@ def _receive_payload(call: Call, source: Source, name: str, requested_mapping: i
     has_mappings = source.kind in source_mappings.KINDS
     source_id = connector_id(source.kind, name_of(name))
     mapping = requested_mapping or (call.site.source_mappings.get(source_id) if has_mappings else 1)
-    converted = convert_payload(source, payload, call.query, now=call.now, name=name, rules=rules, mapping=mapping)
-    # Stop just past the limit, because a short payload can expand to more events than fit in memory.
-    items = list(islice(converted, event_intake.MAX_EVENTS + 1))
-    raws = [item.found for item in items]
+    items: list[RuleOutput] = []
+    if source is alertmanager.SOURCE and is_direct_post(payload, call.query):
+        raws = convert_direct_alerts(payload, call.query, call.backend, name=name, mapping=mapping)
+    else:
+        converted = convert_payload(source, payload, call.query, now=call.now, name=name, rules=rules, mapping=mapping)
+        # Stop just past the limit, because a short payload can expand to more events than fit in memory.
+        items = list(islice(converted, event_intake.MAX_EVENTS + 1))
+        raws = [item.found for item in items]
     if not raws:
         return many([], status=202)
-    uniquely_keyed = [raw for item, raw in zip(items, raws, strict=True) if item.unique_key and isinstance(raw, dict)]
+    uniquely_keyed = [item.found for item in items if item.unique_key and isinstance(item.found, dict)]
     alert_ids = restore_entities(call, uniquely_keyed)
     validated = event_intake.validate_events(raws, call.backend, sender=event_intake.sender_of(call))
     _warn_about_merged_alerts(validated)
