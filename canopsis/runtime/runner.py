@@ -568,7 +568,7 @@ class _Session:
         # Acknowledge redelivered messages at once, or another restart would make them look like poison messages.
         if self._outbox.holds and not deliveries[0].redelivered:
             hops = (events for batch in batches for events in batch.outcome.hops.values())
-            self._batcher.see(len(deliveries), chain.from_iterable(hops))
+            self._batcher.see(list(chain.from_iterable(hops)))
         else:
             self._flush_and_ack()
         return True

@@ -4,18 +4,20 @@ Large batches are cheaper for the broker, the engines and the database, and most
 can wait. Events that may change an alarm are sent early.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from math import exp, inf
 from time import monotonic
 
+from canopsis.core.alarms.late_checks import AlertKey, alert_key
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle import ACTING
 
 MAX_DELAY = 0.25
-"""The longest time to buffer events, in seconds. It applies at a high message rate, and shrinks with the rate."""
+"""The longest time to buffer events, in seconds. It applies at a high rate, and shrinks with the rate."""
 
 BUSY_RATE = 500.0
+"""The events a second from which ``MAX_DELAY`` applies."""
 
 _URGENT_PART = 0.04
 """The minimum gap between urgent flushes, as a fraction of the buffer time. In an alarm storm, all are urgent."""
@@ -31,26 +33,25 @@ class Batcher:
 
     def __init__(self, clock: Callable[[], float] = monotonic) -> None:
         self._clock = clock
-        self._problems: dict[str, int] = {}
+        self._problems: dict[AlertKey, int] = {}
         self._rate, self._counted = 0.0, clock()
         self._all_sent = self._urgent_sent = -inf
         self._urgent: set[str] = set()
 
-    def see(self, messages: int, events: Iterable[Event]) -> None:
-        """Record newly buffered ``events``, and flag the entities whose alarm they may change as urgent.
-
-        ``messages`` is the number of broker messages that the events came in. It updates the measured message rate.
-        """
+    def see(self, events: Collection[Event]) -> None:
+        """Record newly buffered ``events``, and flag the entities whose alarm they may change as urgent."""
         now, problems = self._clock(), self._problems
-        self._rate, self._counted = self._rate * exp(self._counted - now) + messages, now
+        self._rate, self._counted = self._rate * exp(self._counted - now) + len(events), now
         if len(problems) > _MAX_PROBLEMS:
             problems.clear()
         for event in events:
             if type(event) is not Check:
                 if type(event) in ACTING:
                     self._urgent.add(event.entity_id)
-            elif event.state != problems.get(event.entity_id, 0):
-                problems[event.entity_id] = event.state
+                continue
+            key = alert_key(event.entity_id, event.connector, event.alert_fingerprint)
+            if event.state != problems.get(key, 0):
+                problems[key] = event.state
                 self._urgent.add(event.entity_id)
 
     def seconds_left(self) -> float:

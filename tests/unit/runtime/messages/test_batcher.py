@@ -26,7 +26,7 @@ def clock():
 def busy(clock):
     """A batcher under load that has just flushed, and knows that ``a`` is critical."""
     batcher = Batcher(lambda: clock[0])
-    batcher.see(int(10 * BUSY_RATE), [event(state=2)])
+    batcher.see([event(state=2)] * int(10 * BUSY_RATE))
     batcher.all_sent()
     return batcher
 
@@ -34,29 +34,37 @@ def busy(clock):
 def test_events_are_sent_immediately_under_low_load(clock):
     batcher = Batcher(lambda: clock[0])
     for _ in range(100):
-        batcher.see(1, [event(state=0)])
+        batcher.see([event(state=0)])
         assert batcher.is_all_due()
         batcher.all_sent()
         clock[0] += 0.05
 
 
 def test_unchanged_checks_and_perf_events_are_delayed_under_load(busy, clock):
-    busy.see(3, [event(state=2), event("b", state=0), event(event_type="perf", perf_data="x=1")])
+    busy.see([event(state=2), event("b", state=0), event(event_type="perf", perf_data="x=1")])
     assert (busy.is_all_due(), busy.take_urgent(), busy.seconds_left()) == (False, set(), MAX_DELAY)
     clock[0] += MAX_DELAY
     assert busy.is_all_due()
 
 
-@pytest.mark.parametrize("urgent", [event(state=0), event("b", state=1), event(event_type="ack", author="ann")])
+@pytest.mark.parametrize(
+    "urgent",
+    [
+        event(state=0),
+        event("b", state=1),
+        event(state=2, alert_fingerprint="new"),
+        event(event_type="ack", author="ann"),
+    ],
+)
 def test_event_that_may_change_an_alarm_is_sent_immediately(busy, urgent):
-    busy.see(1, [urgent])
+    busy.see([urgent])
     assert (busy.seconds_left(), busy.take_urgent()) == (0, {urgent.entity_id})
 
 
 def test_burst_of_urgent_events_is_batched(busy, clock):
-    busy.see(1, [event("b", state=2)])
+    busy.see([event("b", state=2)])
     assert busy.take_urgent()
-    busy.see(2, [event("c", state=2), event("d", state=2)])
+    busy.see([event("c", state=2), event("d", state=2)])
     assert not busy.take_urgent()
     clock[0] += busy.seconds_left()
     assert (len(busy.take_urgent()), busy.is_all_due()) == (2, False)
