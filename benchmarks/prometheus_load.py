@@ -32,6 +32,7 @@ from canopsis.engines.alarm.window_sweep import SWEEP_DELAYS
 from canopsis.ops import wait
 from canopsis.store import alarms
 from canopsis.store.coordination import leases
+from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 
@@ -189,11 +190,11 @@ def post_alerts(sides: Sequence[Side], db: Store, arguments: argparse.Namespace)
         for side in sides[::-1] if index % 2 else sides:
             side.measure_posts(name, bodies, copies=len(replicas))
         reports += len(replicas) * arguments.alerts
-        counted = sum(
-            alarm["events_count"] for alarm in db[alarms.COLLECTION].find({"connector_name": SOURCE}, ["events_count"])
-        )
-        if counted != reports:
-            return [f"{name}: Canopsis counted {counted} of {reports} reports"]
+        heads = (head for segment in db[event_log.COLLECTION].find() for head in segments.heads(segment))
+        logged = sum(head.connector == "alertmanager" and head.event_type == "check" for head in heads)
+        firing = db[alarms.COLLECTION].count_documents({"connector_name": SOURCE, "state": {"$gt": 0}})
+        if (logged, firing) != (reports, arguments.alerts):
+            return [f"{name}: Canopsis has logged {logged} of {reports} reports, and has {firing} alarms"]
     return []
 
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Alert, EndedAlert
+from canopsis.core.alarms.alarm import Alarm, Alert, AlertReporter, EndedAlert
 from canopsis.core.alarms.alert_annotations import sent_annotations
 from canopsis.core.alarms.alert_updates import (
     NEW_ALERT,
@@ -39,7 +39,7 @@ from canopsis.core.status import WEIGHTS
 ASSUMED_END = "alert_end_is_assumed"
 """The key in ``extra`` by which a converter says that it chose ``alert_ends`` itself, and the source did not."""
 
-_RELAYED_BY, _ENDED_AT = "external_url", "ends_at"
+_RELAYED_BY, ENDED_AT = "external_url", "ends_at"
 """The keys in ``extra`` with the URL of the Alertmanager that delivered a check, and with the end of its alert."""
 
 _MAX_URL = 200
@@ -106,7 +106,7 @@ def is_same(event: Check, alarm: Alarm) -> bool:
 
 def _build_report(event: Check, at: float) -> Report:
     ends = event.alert_ends
-    if not event.state and isinstance(ended_at := event.extra.get(_ENDED_AT), int | float):
+    if not event.state and isinstance(ended_at := event.extra.get(ENDED_AT), int | float):
         ends = ended_at
     alert = Alert(
         event.alert_fingerprint,
@@ -163,6 +163,13 @@ def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
     if event.state:
         return firing if alarm.alerts else None
     return report.alert if event.alert_fingerprint and firing is None else None
+
+
+def find_reporter(event: Check, alarm: Alarm, now: float) -> tuple[Alert, AlertReporter] | None:
+    """Return the alert that a check is about, and the check as its reporter. Merged alerts have no reporters."""
+    report = _build_report(event, min(event.timestamp, now))
+    alert = find_stored_alert(alarm.alerts, report)
+    return None if alert is None or alert.overflow is not None else (alert, report.reporter)
 
 
 def is_current_failure(event: Check, alarm: Alarm) -> bool:

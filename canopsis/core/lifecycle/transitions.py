@@ -5,6 +5,8 @@ non-OK check in that time reactivates it. Late checks are ignored, and by defaul
 affect only open alarms.
 """
 
+from math import inf
+
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
@@ -17,6 +19,7 @@ from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, apply_context
 from canopsis.core.lifecycle.failure_start import with_failure_start
+from canopsis.core.lifecycle.repeats import MAX_UNWRITTEN
 from canopsis.core.lifecycle.timers import next_wake
 
 APPLIED = "applied"
@@ -71,7 +74,8 @@ def apply(
         return change
     if change.repeats_alert:
         # Alertmanager resends whole groups. Matching each alert against the rules again would take quadratic time.
-        return _with_next_wake(change, rules)
+        # A timer that would fire before the next write is moved now. That costs less than its event.
+        return _with_next_wake(change, rules, exactly=(change.alarm.wake_at or inf) < now + MAX_UNWRITTEN)
     if change.alarm.state and (alarm is None or not alarm.state):
         change = with_failure_start(change, alarm, around, now=now)
     change = _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
@@ -106,7 +110,7 @@ def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = Fa
     keep_schedule = change.alarm.open and not exactly and wakes_early_enough
     if wake_at != scheduled and not keep_schedule:
         timed = structs.replace(change.alarm, wake_at=wake_at)
-        return Change(change.kind, timed, change.steps, change.fields | WAKE_AT)
+        return structs.replace(change, alarm=timed, fields=change.fields | WAKE_AT)
     return change if change.steps or change.fields else None
 
 

@@ -10,7 +10,7 @@ import msgspec
 from msgspec import UNSET, UnsetType, structs
 
 from canopsis.core.alarms import delay_rule, flapping_rule
-from canopsis.core.alarms.alarm import Alarm, EndedAlert, FailureClock, FlapHistory
+from canopsis.core.alarms.alarm import Alarm, AlertReporter, EndedAlert, FailureClock, FlapHistory
 from canopsis.core.alarms.change import DEFAULT_CANCEL_RESOLVE_DELAY, DEFAULT_RESOLVE_DELAY, Change, LifecycleRules
 from canopsis.core.business_services.checkpoints import find_checkpoints
 from canopsis.core.business_services.member_changes import member_changes
@@ -26,6 +26,7 @@ from canopsis.core.events.event import Action, Event
 from canopsis.core.lifecycle import ACTING, apply, can_skip_lifecycle, is_published, outcome_of
 from canopsis.core.lifecycle.alert import alert_body, alert_routing_key, regroup_alert
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
+from canopsis.core.lifecycle.repeats import Repeats, Repetition, extend_alerts
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications import rule as notification_rule
 from canopsis.core.notifications.ack_timeout import find_ack_timeout
@@ -35,6 +36,7 @@ from canopsis.engines.alarm.check_order import CheckOrder
 from canopsis.engines.alarm.grouping import AlarmGrouper
 from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.last_ok import OK_SEARCH_PERIOD, LastOk, restore_last_ok
+from canopsis.engines.alarm.lost_repeats import read_lost_repeats
 from canopsis.engines.alarm.paging import PagingHistories
 from canopsis.engines.alarm.storms import StormBatch, StormLookups
 from canopsis.engines.alarm.timers import AlarmTimers
@@ -59,6 +61,7 @@ MAX_CACHED_ENTITIES = 1_000_000
 MAX_OK_SEARCHES = 20
 """The search for last OK checks is skipped if more entities of a batch need it, because it would slow down a storm."""
 
+_ALERTS = frozenset({"alerts"})
 _ENCODER = msgspec.json.Encoder()
 
 
@@ -87,6 +90,8 @@ class _CachedEntity(LastOk):
         unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
         ended_alerts: The last recoveries of its last resolved alarm, if this process resolved it.
         soft_since: The timestamp of its first soft failure. It is out of date unless it is later than ``last_ok``.
+        repeats: The repeats of its alerts, whose times can be newer than those in ``alarm``.
+        may_lack_repeats: Whether the event log may have repeats that an earlier cache did not write to the alarm.
     """
 
     alarm: Alarm | None
@@ -98,6 +103,8 @@ class _CachedEntity(LastOk):
     unrecovered: Alarm | None = None
     ended_alerts: Sequence[EndedAlert] = ()
     soft_since: float = 0.0
+    repeats: Repeats | None = None
+    may_lack_repeats: bool = False
 
     @property
     def needs_ok_search(self) -> bool:
@@ -164,11 +171,7 @@ class AlarmEngine(Engine):
         events = [batch.events[index] for index in acting]
         self._load_alarms(events, ctx)
         memory, now = self._memory, ctx.now
-        may_change = {
-            event.entity_id
-            for event in events
-            if not can_skip_lifecycle(event, memory[event.entity_id].alarm, self._rules, now)
-        }
+        may_change, repetitions = self._classify(acting, events, now)
         rules = self._load_timing_rules(events, may_change, ctx)
         topics = self._topics.current(ctx) if may_change else []
         if may_change:
@@ -179,13 +182,16 @@ class AlarmEngine(Engine):
         # entity's real last OK now, before that false one is logged.
         self._load_last_ok((event for event in events if type(event) is Check and event.alert_starts), ctx)
         storm = self._storms.load(batch, changing, ctx)
-        history = None
+        history, lost_repeats = None, read_lost_repeats(changing, memory, ctx)
         if changing:
             history = ProcessedEvents(changing, {entity: memory[entity].alarm for entity in may_change}, ctx)
             self._order.load([event for event in changing if type(event) is Check], ctx)
             effects.envelope.logged_events = history.logged
         has_business_services = any(topic.name == change_feed.MEMBER_ALARMS for topic in topics)
         work = _BatchState(effects, AlarmWrites(ctx.new_id), now, rules, batch.envelope, has_business_services, storm)
+        for entity in may_change:
+            if memory[entity].repeats is not None or entity in lost_repeats:
+                _store_repeats(memory[entity], lost_repeats.get(entity), work)
         for index, event in zip(acting, events, strict=True):
             if history is not None and event.entity_id in may_change:
                 effects.forward[index] = self._apply_event(event, work, history)
@@ -194,7 +200,9 @@ class AlarmEngine(Engine):
             known = memory[own.entity_id]
             if type(own) is Check:
                 known.unwritten += 1
-                effects.forward[index] = self._record_check(own, known, effects, now)
+                effects.forward[index] = check = self._record_check(own, known, effects, now)
+                if index in repetitions and not check.late:
+                    repetitions[index].record(check, now)
             else:
                 effects.forward[index] = _with_outcome(own, known.alarm, None)
         effects.write = work.alarm_writes.writes(now, topics)
@@ -239,6 +247,19 @@ class AlarmEngine(Engine):
             for entity in [entity for entity in self._memory if partition_of(entity, self._partitions) in partitions]:
                 del self._memory[entity]
         self._order.prune()
+
+    def _classify(
+        self, indexes: Sequence[int], events: Sequence[Event], now: float
+    ) -> tuple[set[str], dict[int, Repetition]]:
+        """Return the entities whose alarms may change, and the repetitions that events continue, by their index."""
+        may_change, repetitions = set[str](), dict[int, Repetition]()
+        for index, event in zip(indexes, events, strict=True):
+            known = self._memory[event.entity_id]
+            if known.repeats is not None and (repetition := known.repeats.find(event, now)):
+                repetitions[index] = repetition
+            elif not can_skip_lifecycle(event, known.alarm, self._rules, now):
+                may_change.add(event.entity_id)
+        return may_change, repetitions
 
     def _load_timing_rules(self, events: Sequence[Event], may_change: Collection[str], ctx: Context) -> TimingRules:
         """Load the maintenance, flapping and delay rules, unless no alarm can change in this batch."""
@@ -343,6 +364,11 @@ class AlarmEngine(Engine):
             history.record_write(change.alarm)
         if change is not None:
             known.alarm, known.unwritten = self._record_change(change, alarm, own, work), 0
+            if change.repeats_alert and type(own) is Check:
+                known.repeats = known.repeats or Repeats()
+                known.repeats.remember(own, change.alarm, now)
+            elif change.kind != "seen":
+                known.repeats = None
             known.swings = change.alarm.swings if known.alarm is None else None
             known.failure_clocks = change.alarm.failure_clocks if known.alarm is None else None
             if known.alarm is None:
@@ -390,8 +416,28 @@ class AlarmEngine(Engine):
             newest, earlier_ok = (None, 0.0) if alarm is None else (alarm.last_event, alarm.last_ok)
             was_failing = bool(alarm is not None and alarm.state and earlier_ok)
             memory[entity] = _CachedEntity(
-                alarm=alarm, newest=newest, since=self._since, earlier_ok=earlier_ok, was_failing=was_failing
+                alarm=alarm,
+                newest=newest,
+                since=self._since,
+                earlier_ok=earlier_ok,
+                was_failing=was_failing,
+                may_lack_repeats=alarm is not None and bool(alarm.alerts),
             )
+
+
+def _store_repeats(known: _CachedEntity, lost: Sequence[tuple[str, AlertReporter]] | None, work: _BatchState) -> None:
+    """Write an alarm's unwritten repeats, before the events that may change it are applied.
+
+    ``lost`` are those that were read from the event log, if it was searched.
+    """
+    if lost is not None:
+        known.may_lack_repeats = False
+    unwritten = [*(lost or ()), *(known.repeats.take_unwritten() if known.repeats else ())]
+    if unwritten and (alarm := known.current(work.now)) is not None:
+        alerts = extend_alerts(alarm.alerts, unwritten)
+        last_event = max(alarm.last_event, *(alert.last_seen for alert in alerts))
+        extended = structs.replace(alarm, alerts=alerts, last_event=last_event)
+        known.alarm, known.unwritten = work.alarm_writes.add(alarm, Change("changed", extended, (), _ALERTS)), 0
 
 
 def _report_to_business_services(event: Event, change: Change, *, known: _CachedEntity, work: _BatchState) -> None:

@@ -10,7 +10,9 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.alarms.late_checks import AlertKey, alert_key
+from canopsis.core.batches import chunks
 from canopsis.core.decoding.envelope import Decision
+from canopsis.core.event_types.check import Check
 from canopsis.core.events.duplicates import Content, content_of, ids_of
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.timestamps import time_in
@@ -322,6 +324,31 @@ def newest_alert_checks(
         if key not in heads or head.timestamp >= heads[key].timestamp:
             heads[key] = head
     return newest
+
+
+def expiring_checks(db: Store, seen_at: Mapping[str, Collection[float]], seconds: float) -> dict[str, list[Check]]:
+    """Return the checks with ``alert_ends`` that came within ``seconds`` after some times, by entity id.
+
+    ``seen_at`` has these times for each entity. The result can have further checks. Raises StoreError.
+    """
+    since = {entity: min(times) for entity, times in seen_at.items()}
+    keys = [
+        key
+        for entity, times in seen_at.items()
+        for key in entity_keys(entity, {segments.hour_of(at + offset) for at in times for offset in (0, seconds)})
+    ]
+    first_segment = segments.position(min(since.values()) - _CLOCK_SKEW)
+    segment_ids: set[int] = set()
+    checks: dict[str, list[Check]] = {}
+    with store_errors("reading events"):
+        for part in chunks(keys, _MAX_COMBINED_KEYS):
+            condition = {"entities": {"$in": part}, "_id": {"$gte": first_segment}}
+            segment_ids.update(row["_id"] for row in db[COLLECTION].find(condition, {"_id": 1}, hint="by_entity"))
+        for segment in db[COLLECTION].find({"_id": {"$in": sorted(segment_ids)}}, {"z": 1}, batch_size=50):
+            for event in segments.events_after(segment, since):
+                if type(event) is Check and event.alert_ends is not None:
+                    checks.setdefault(event.entity_id, []).append(event)
+    return checks
 
 
 def latest_events(db: Store, entity_id: str, now: float, depth: int) -> list[Event]:

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from compression import zstd
 from datetime import UTC, datetime
 from functools import lru_cache
+from math import inf
 from typing import Any
 
 import msgspec
@@ -243,6 +244,14 @@ def events(group: RawGroup, needle: bytes = b"") -> Iterator[Event]:
         offset = lines.find(needle, end)
 
 
+def events_after(segment: Mapping[str, Any], since: Mapping[str, float]) -> Iterator[Event]:
+    """Decode and yield only the events that are later than their entity's time in ``since``."""
+    for raw in (raw for group in raw_groups(segment) for raw in group.events):
+        head = _HEAD.decode(raw)
+        if head.timestamp > since.get(head.entity_id, inf):
+            yield _EVENT.decode(raw)
+
+
 def needle(name: str, value: str) -> bytes:
     """Return the bytes that appear in the JSON of every event whose field ``name`` equals ``value``."""
     return b'"%s":%s' % (name.encode(), _JSON.encode(value))
@@ -373,6 +382,7 @@ _MSGPACK = msgspec.msgpack.Encoder()
 _GROUPS = msgspec.json.Decoder(list[Group])
 _RAW_GROUPS = msgspec.json.Decoder(list[RawGroup])
 _EVENT = msgspec.json.Decoder(AnyEvent)
+_HEAD = msgspec.json.Decoder(Head)
 _HEADS = msgspec.json.Decoder(list[HeadGroup])
 _BY_ENTITY = msgspec.msgpack.Decoder(dict[str, msgspec.Raw])
 _BY_METRIC = msgspec.msgpack.Decoder(dict[str, list[Value]])

@@ -48,6 +48,24 @@ def alarms_of(site, component: str) -> list[dict[str, Any]]:
     return list(site.db["alarms"].find({"component": component}).sort("created"))
 
 
+def test_repeats_that_were_only_counted_extend_their_alerts_after_the_worker_is_killed(site, feed, now):
+    site.start()
+    hosts = [f"db{number}" for number in range(20)]
+    for number, (age, ends) in enumerate([(30, 500), (20, 510), (10, 900)], 1):
+        times = {"timestamp": now - age, "alert_starts": now - 60, "alert_ends": now + ends}
+        feed.events([check(host, 2, alert_fingerprint="disk", **times) for host in hosts], size=10)
+        site.await_count(number * len(hosts), connector="test")
+
+    def read_alerts() -> set[tuple[float, int]]:
+        return {(alarm["alerts"][0]["ends"], alarm["state"]) for alarm in site.db["alarms"].find()}
+
+    assert read_alerts() == {(now + 510, 2)}
+    restart_worker(site)
+    # The timer of the stored end would send this event.
+    feed.events([check(host, 0, event_type="alertsend", author="canopsis") for host in hosts])
+    eventually(lambda: read_alerts() == {(now + 900, 2)})
+
+
 def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed, now):
     site.start()
     # Three entities: a healthy one, one whose alarm was stored long before its latest check, and one that has

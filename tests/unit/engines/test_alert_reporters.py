@@ -90,8 +90,9 @@ class TestReplicas:
             patch.setattr(engine, "_publish_alert", lambda *_change: pytest.fail("a repeat was published"))
             site.at(70).direct(first).at(80).direct(second)
         site.chain.restart()
+        site.at(71 + LIFETIME)
         [stored] = site.alarm["alerts"]
-        assert [reporter["ends"] - NOW for reporter in stored["reporters"]] == [70 + LIFETIME, 80 + LIFETIME]
+        assert sorted(reporter["ends"] - NOW for reporter in stored["reporters"]) == [70 + LIFETIME, 80 + LIFETIME]
         assert [site.at(moment).state for moment in (79 + LIFETIME, 81 + LIFETIME)] == [2, 0]
 
     @pytest.mark.parametrize(("ended", "firing"), ["ab", "ba"])
