@@ -179,3 +179,32 @@ def test_alarms_that_outlasted_a_cause_keep_their_shared_escalation_under_a_late
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave",), 28800)),
         fallback=("contact:boss", "ops-chat"),
     )
+
+
+def test_an_alert_that_starts_again_after_its_cause_has_recovered_is_paged_at_once():
+    assert_guarantee_holds(
+        Report(at("07:57:19.7"), "sw2", CRITICAL),
+        Report(
+            at("07:59:03.3"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="web",
+            started=at("07:59:03.3"),
+        ),
+        Report(at("08:33:15"), "sw2", OK),
+        Report(
+            at("08:37:14.3"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="web",
+            started=at("08:37:14.3"),
+        ),
+        rules=(Rule("rule0", to=("contact:alice",)),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+    )

@@ -202,8 +202,10 @@ def _list_stays(problem: Problem, group: Group) -> list[Stay]:
 
 
 def _end_at_recovery(stay: Stay, problem: Problem) -> Stay:
-    """A cause does not explain the return of an alert that has been OK since the cause began."""
+    """A cause does not explain an alert that has been OK since the cause began, or has started again since it ended."""
     timeline, alerts = problem.timeline, problem.member.history.alerts
+    if timeline.began_at <= stay.recovered_at < timeline.renewed_at < stay.end:
+        return stay._replace(end=timeline.renewed_at, recovered_at=NEVER)
     # Grouping has judged an alarm's only alert when it began, but it cannot tell several apart.
     spans = alerts[timeline.alert].spans if len(alerts) > 1 else timeline.spans
     if len(spans) < 2 or not timeline.failures:
