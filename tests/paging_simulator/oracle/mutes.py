@@ -170,7 +170,7 @@ def find_mute(facts: Facts, problems: list[Problem], action: Action, check: Chec
         may_end += union(check.listed_under.values()).ends
     may_end = [at for at in may_end if action.at < at < min(end, closed) and check.state_at(at)]
     # A snooze ends with its alarm, so a check that returns while it would still run is no longer muted.
-    may_end += [at for at in [check.next_new_problem(action.at)] if closed <= at < end]
+    may_end += [at for at in [check.next_new_problem(closed)] if at < end]
     periods = between(action.at, min(end, closed))
     return Mute(periods, periods & between(0, min(may_end, default=inf)), (end, *may_end), action)
 

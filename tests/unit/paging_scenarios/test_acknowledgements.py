@@ -205,3 +205,18 @@ def test_a_second_acknowledgement_in_a_milder_state_ends_when_the_state_gets_wor
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
     )
+
+
+def test_a_check_that_returns_twice_during_a_snooze_is_paged_once_its_alarm_is_new():
+    assert_guarantee_holds(
+        Report(at("06:16:14.5"), "sw1-h1", CRITICAL),
+        Report(at("06:17:52"), "sw1-h1", OK),
+        Report(at("06:21:51.6"), "sw1-h1", CRITICAL),
+        Act(at("06:21:52.516"), "sw1-h1", "snooze", on_cause=True, with_followers=True, duration=1800),
+        Report(at("06:22:52"), "sw1-h1", OK),
+        Report(at("06:23:43.8"), "sw1-h1", CRITICAL),
+        Report(at("06:24:43.4"), "sw1-h1", OK),
+        Report(at("06:27:15.3"), "sw1-h1", CRITICAL),
+        rules=(Rule("rule0", to=("alarm:team", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )
