@@ -62,6 +62,12 @@ class TrackedAlarm:
             (spans, history.phases, history.matched_late, history.reopened_at, history.closed_at)
         )
 
+    @cached_property
+    def only_cause(self) -> str:
+        """The id of its cause, if it has done nothing but fail and join that. Otherwise an empty string."""
+        has_changed = any(len(alert.spans) > 1 for alert in self.history.alerts)
+        return "" if has_changed or len(self.group_keys) != 1 or self.shape is None else self.history.phases[-1].cause
+
     @property
     def changed_at(self) -> float:
         history = self.history

@@ -167,12 +167,8 @@ class Tracker:
 
         Any other change can take a problem out of an escalation, which matters to the followers that remain.
         """
-        if len(alarm.group_keys) != 1 or alarm.id in self._by_group_key or alarm.shape is None:
-            return False
-        if any(len(alert.spans) > 1 for alert in alarm.history.alerts):
-            return False
-        cause = self.alarms.get(alarm.history.phases[-1].cause)
-        return cause is not None and not cause.history.closed_at
+        cause = self.alarms.get(alarm.only_cause)
+        return cause is not None and not cause.history.closed_at and alarm.id not in self._by_group_key
 
     def _find_linked(self, alarm_ids: set[str], *, with_groups: bool) -> set[str]:
         """Return these alarms, and all that they refer to. ``with_groups`` adds the other members of their groups."""
