@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from tests.paging_simulator.runner import simulate
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Report, Rule
-from tests.unit.paging_scenarios.playing import assert_guarantee_holds, build_day, list_pages
+from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Report, Rule
+from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, build_day, list_pages
 
 RULES = (Rule("page", to=("pager",), repeat=86_400),)
 ALERT = Report(100, "sw1/app", CRITICAL, "a", "alertmanager", labels={"severity": "critical"}, started=100)
@@ -35,3 +35,30 @@ def test_the_page_goes_out_although_one_replica_recovers_before_it_is_due():
     first, second = replace(ALERT, replica="a"), replace(ALERT, at=101, replica="b")
     observations = assert_guarantee_holds(first, second, replace(second, at=102, state=OK), rules=RULES)
     assert len(list_pages(observations)) == 1
+
+
+def test_an_alert_that_starts_again_after_the_hours_of_its_rule_waits():
+    assert_guarantee_holds(
+        Report(
+            at("07:46:53.8"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="b",
+            team="dba",
+            started=at("07:46:53.8"),
+        ),
+        Report(
+            at("07:57:54.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            started=at("07:57:54.1"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), hours=(at("01:00:00"), at("07:49:00"))),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+    )

@@ -389,6 +389,8 @@ def _find_past(problem: Problem) -> tuple[int, float] | None:
 def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
     """Yield the pages that name the problem's alert."""
     entity_id, timeline = problem.member.alarm.entity_id, problem.timeline
+    # An alert that starts again after the rule's hours waits for the next ones.
+    is_renewed_after_hours = problem.hours is not None and problem.hours.stop <= timeline.renewed_at
     for page in group.log.pages_mentioning(entity_id):
         entry = page.entry
         mention = entry.mentions.get(entity_id, {}).get(problem.alert_id)
@@ -399,6 +401,7 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
         if claim is None and entry.kind == "page" and entry.at >= timeline.ends_at:
             continue  # It is about a later problem of the same alert.
         is_timely = claim is not None or entry.at >= problem.needed_at - DUPLICATE_WINDOW
+        is_same_start = entry.at >= timeline.renewed_at or is_renewed_after_hours
         is_milder = WEIGHTS[mention.state] < WEIGHTS[problem.alert_state]
         is_less_urgent = 0 < mention.urgency < timeline.latest.urgency
         yield _build_cover(
@@ -406,7 +409,7 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
             page,
             claim,
             group,
-            is_timely=is_timely and entry.at >= timeline.renewed_at and bool(mention.state),
+            is_timely=is_timely and is_same_start and bool(mention.state),
             is_severe=not (is_milder or is_less_urgent),
         )
 
