@@ -9,6 +9,7 @@ from tests.paging_simulator.scenario import (
     Host,
     PageByHand,
     Report,
+    Restart,
     Rota,
     Rule,
     SaveRule,
@@ -219,4 +220,45 @@ def test_a_check_that_returns_twice_during_a_snooze_is_paged_once_its_alarm_is_n
         Report(at("06:27:15.3"), "sw1-h1", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )
+
+
+def test_the_snooze_of_a_cause_outlasts_the_return_of_a_followers_alert():
+    assert_guarantee_holds(
+        Restart(at("15:36:22"), at("15:45:49")),
+        Report(
+            at("15:41:05"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert4",
+            format="alertmanager",
+            team="net",
+            started=at("15:41:05"),
+        ),
+        Report(
+            at("15:41:25"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert5",
+            format="prometheus",
+            replica="b",
+            team="dba",
+            started=at("15:40:15"),
+            expires=at("15:46:05"),
+        ),
+        Report(at("15:43:18.4"), "sw2-h1", CRITICAL),
+        Act(at("15:43:57"), "sw2-h1/app3", "snooze", on_cause=True, duration=1800),
+        Report(
+            at("15:47:15"),
+            "sw2-h1/app3",
+            CRITICAL,
+            key="alert5",
+            format="prometheus",
+            replica="b",
+            team="dba",
+            started=at("15:40:15"),
+            expires=at("15:51:55"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("rota:ops",))),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
     )

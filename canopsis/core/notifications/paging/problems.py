@@ -298,7 +298,7 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
             period = MutePeriod(max(start, stay.start), min(end, stay.end), mute)
         elif max(stay.start, timeline.began_at) <= mute.at <= timeline.break_at:
             inherited = Mute(mute.reason, mute.author, mute.at, mute.until, "with_cause")
-            period = MutePeriod(start, min(end, stay.end, timeline.find_new_evidence(mute.at)), inherited)
+            period = MutePeriod(start, min(end, stay.end, timeline.find_mute_end(mute)), inherited)
         else:
             continue
         if max(period.start, timeline.began_at) < period.end and period.start < timeline.ends_at:

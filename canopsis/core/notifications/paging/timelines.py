@@ -106,12 +106,16 @@ class Timeline:
             missing -= failure.end - failure.start
         return NEVER
 
-    def find_new_evidence(self, since: float) -> float:
-        """Return when the alert first returned, began again or got worse than it was at ``since``, or NEVER."""
+    def find_mute_end(self, mute: Mute) -> float:
+        """Return when the alert first got worse than it was when it was muted, or NEVER.
+
+        A return or a new start ends an acknowledgement too, but not a snooze, whose time a person has chosen.
+        """
+        since, ends_on_return = mute.at, mute.reason != "snoozed"
         seen = next((span for span in reversed(self.spans) if span.at <= since), self.spans[0])
         for before, span in pairwise(self.spans):
             is_new = not before.state or span.occurrence > before.occurrence
-            if span.at > since and span.state and (is_new or is_worse(span, than=seen)):
+            if span.at > since and span.state and ((is_new and ends_on_return) or is_worse(span, than=seen)):
                 return span.at
         return NEVER
 
