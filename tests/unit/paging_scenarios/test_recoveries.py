@@ -208,3 +208,15 @@ def test_an_alert_that_starts_again_after_its_cause_has_recovered_is_paged_at_on
         rules=(Rule("rule0", to=("contact:alice",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
     )
+
+
+def test_a_check_that_fails_again_after_its_cause_has_recovered_is_paged_at_once():
+    assert_guarantee_holds(
+        Report(at("10:00:00"), "db1", CRITICAL),
+        Report(at("10:01:30"), "sw1", CRITICAL),
+        Report(at("10:03:00"), "db1", OK),
+        Report(at("10:03:04.4"), "sw1", OK),
+        Report(at("10:05:00.2"), "db1", CRITICAL),
+        rules=(Rule("page", to=("rota:ops",)), Rule("varied967", to=("ops-chat",), after=120)),
+        hosts=(Host("db1", parent="sw1", team="dba"),),
+    )

@@ -61,6 +61,7 @@ class Problem:
         rule_id: The name of the rule in claims. Each page by hand has its own.
         owners: Those of its team, owner and assignee that decide the rule's recipients.
         subject: The problems with the same subject share their messages.
+        stays: Its stays under the causes that explain it, the oldest first.
         stay: Its stay under the cause that it has now, or had when it ended.
         cause: The alarm that its pages are about, if that is not its own.
         former_cause: The cause that it has outlasted.
@@ -82,6 +83,7 @@ class Problem:
     rule_id: str
     owners: tuple[str, ...]
     subject: str = ""
+    stays: Sequence[Stay] = ()
     stay: Stay | None = None
     cause: Member | None = None
     former_cause: Member | None = None
@@ -157,8 +159,8 @@ def find_problems(member: Member, group: Group) -> Iterator[Problem]:
         )
         if timeline.ends_at < group.holds.settled_until and not _is_being_reported(problem, group):
             continue
-        stays = _list_stays(problem, group)
-        _choose_subject(problem, stays, group)
+        stays = problem.stays = _list_stays(problem, group)
+        _choose_subject(problem, group)
         problem.mutes = [
             *(period for period in _list_own_mutes(problem) if not _is_of_other_escalation(period, problem, group)),
             *(period for stay in stays for period in _inherit_mutes(problem, stay)),
@@ -227,8 +229,8 @@ def _keeps_own_escalation(problem: Problem, stay: Stay, group: Group) -> bool:
     return began_at < cause_began_at - max(INDEPENDENT_LEAD, problem.rule.act.after)
 
 
-def _choose_subject(problem: Problem, stays: list[Stay], group: Group) -> None:
-    member, timeline = problem.member, problem.timeline
+def _choose_subject(problem: Problem, group: Group) -> None:
+    member, timeline, stays = problem.member, problem.timeline, problem.stays
     if problem.rule.act.mode is Mode.EVERY_CHANGE:
         problem.subject = member.history.id  # Its notifier was sent a message about this alarm.
         return

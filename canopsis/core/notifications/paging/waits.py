@@ -56,7 +56,7 @@ def find_wait(problem: Problem, group: Group, upcoming: Mapping[EscalationKey, S
     is_running = any(cover.is_current and cover.claim for cover in problem.covers)
     if not is_running and any(cover.is_counting and cover.page.is_delivered for cover in problem.covers):
         # A follower can have moved on to another cause since its first one recovered.
-        earlier = (stay for stay in problem.member.stays if problem.timeline.renewed_at <= stay.recovered_at < NEVER)
+        earlier = (stay for stay in problem.stays[:-1] if stay.recovered_at != NEVER and problem.stay is not None)
         for stay in (*_list_recoveries(problem), *earlier):
             if not group.has_passed(until := stay.recovered_at + RECOVERY_GRACE):
                 return Verdict("recovering", until=until)
