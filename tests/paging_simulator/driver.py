@@ -222,7 +222,9 @@ class AlarmList:
             self._firing[report.entity] = list(firing)
         for check in simulation.worker.decode(simulation.web_server.report(report)):
             self.keys[check.alert_fingerprint] = report.key
-            self.keys_by_text[check.output].add(report.key)
+            # A message calls a plain check by its name if the alarm had no other alert while that failed.
+            for text in (check.output, *(() if report.key else (report.entity,))):
+                self.keys_by_text[text].add(report.key)
             if report.entity in self._site.business_services:
                 check.connector_name, check.extra = "business-services", {"business_service": self._describe(report)}
             self.apply(check)

@@ -8,7 +8,9 @@ from tests.paging_simulator.scenario import (
     Host,
     Outage,
     Override,
+    Repair,
     Report,
+    Restart,
     Rota,
     Rule,
     Step,
@@ -118,4 +120,24 @@ def test_the_fallback_of_a_similar_alert_does_not_wait_for_the_summary_of_anothe
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
+    )
+
+
+def test_a_plain_check_that_ended_while_the_sender_was_down_is_reported_with_the_next_alert():
+    assert_guarantee_holds(
+        Report(at("18:03:02.5"), "sw1-h1/app0", CRITICAL),
+        Repair(at("18:03:02.5"), "sw1-h1/app0", at("18:04:02.5"), "succeeded", at("18:03:05.5")),
+        Report(at("18:04:02.8"), "sw1-h1/app0", OK),
+        Restart(at("18:04:03"), at("18:04:50")),
+        Report(
+            at("18:04:15.8"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
