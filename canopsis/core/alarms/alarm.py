@@ -306,6 +306,7 @@ class Cause(msgspec.Struct, frozen=True):
         similar: The key of the group of similar alerts, if ``alarm_id`` only heads such a group and causes nothing.
         root_id: In such a group, the id of the alarm's real root cause, if it has one.
         is_left_to_cause: Whether a cause rule leaves the alarm to the team of its cause.
+        informs_team: Whether that rule still lets the alarm's own team be informed.
     """
 
     alarm_id: str
@@ -317,6 +318,7 @@ class Cause(msgspec.Struct, frozen=True):
     similar: str = ""
     root_id: str = ""
     is_left_to_cause: bool = False
+    informs_team: bool = False
 
 
 TitleUnit = Literal["pods", "hosts", "alarms"]

@@ -8,7 +8,7 @@ their recovery, as a list of strings:
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 
 from canopsis.base.hashing import blake2b
@@ -55,6 +55,12 @@ def replica_of(texts: Sequence[str]) -> str:
 def without_severity(labels: Mapping[str, str]) -> dict[str, str]:
     """Return the labels that the alerts of one rule with several thresholds have in common, in every replica."""
     return {name: value for name, value in without_replica(labels).items() if name != "severity"}
+
+
+def differ_only_in_severity(texts: Iterable[str], others: Iterable[str]) -> bool:
+    """Whether two alerts' stored labels are those of one rule with several thresholds."""
+    differing = [text for text in set(texts).symmetric_difference(others) if not text.startswith(_REPLICA_PREFIXES)]
+    return bool(differing) and all(text.startswith("severity=") for text in differing)
 
 
 def fingerprint_of(labels: Mapping[str, str]) -> str:

@@ -110,6 +110,7 @@ class Phase(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc
         similar: The key of its group of similar alerts.
         is_left_to_cause: Whether a cause rule leaves it to the team of its cause.
         is_dismissed: Whether it was closed although its check had not recovered, for example by a cancellation.
+        informs_team: Whether its own team is informed while it is left to the team of its cause.
     """
 
     at: float
@@ -121,6 +122,7 @@ class Phase(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc
     is_flapping: bool = False
     is_left_to_cause: bool = False
     is_dismissed: bool = False
+    informs_team: bool = False
 
 
 class PageRequest(msgspec.Struct, frozen=True, kw_only=True):

@@ -42,6 +42,9 @@ DEFAULT_REPEAT = 3600.0
 NEVER = "never"
 """The value of ``repeat`` that turns reminders off."""
 
+HAS_CRITICAL_TWIN = "has_critical_twin"
+"""The pattern field that is true for a warning while a critical alert with otherwise equal labels fires."""
+
 _TEXTS = frozenset({"output", "long_output"})
 
 Happening = Annotated[str, msgspec.Meta(extra_json_schema={"enum": [*HAPPENINGS]})]
@@ -441,5 +444,5 @@ KIND: RuleKind[NotificationRule, CompiledRule] = RuleKind(
     noun="notification rule",
     columns=("on", "to", "notifier", "nobody", "final", "otherwise"),
     secrets=("settings",),
-    pattern_fields={"pattern": PUBLISHED_PATHS},
+    pattern_fields={"pattern": PUBLISHED_PATHS | {HAS_CRITICAL_TWIN}},
 )

@@ -12,7 +12,11 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from canopsis.core.alarms.alerts import Subject, read_alerts, subjects_by_team
-from canopsis.core.notifications.rule import ActiveRule, Rules
+from canopsis.core.alarms.labels import differ_only_in_severity
+from canopsis.core.notifications.rule import HAS_CRITICAL_TWIN, ActiveRule, Rules
+from canopsis.core.status import STATES
+
+_WARNING, _CRITICAL = STATES.index("warning"), STATES.index("critical")
 
 AlertSubjects = Sequence[tuple[str, Subject]]
 """The fields of one alert for each responsible team, as ``subjects_by_team`` returns them."""
@@ -53,6 +57,7 @@ class AlarmMatch(NamedTuple):
 
 def match_alert(rules: Rules, subjects: AlertSubjects) -> list[SubjectMatch]:
     """Return the rules for each subject of one alert, even those that are outside their hours."""
+    subjects = with_twin_field(rules, subjects)
     matches = [SubjectMatch(team, subject, list(rules.matching_ever(subject))) for team, subject in subjects]
     if not any(rule.rule.final or rule.rule.otherwise for match in matches for rule in match.rules):
         return matches
@@ -85,6 +90,26 @@ def split_alerts(alarm: Subject) -> list[AlertSubjects]:
 
 def with_state(subjects: AlertSubjects, state: int) -> AlertSubjects:
     return [(team, {**subject, "state": state}) for team, subject in subjects]
+
+
+def with_twin_field(rules: Rules, subjects: AlertSubjects) -> AlertSubjects:
+    """Add ``has_critical_twin`` if a rule reads it. It takes a look at every alert of the alarm."""
+    if HAS_CRITICAL_TWIN not in rules.fields:
+        return subjects
+    # The last subject of merged alerts has only the labels that all of them share.
+    has_twin = bool(subjects) and _has_critical_twin(subjects[-1][1])
+    return [(team, {**subject, HAS_CRITICAL_TWIN: has_twin}) for team, subject in subjects]
+
+
+def _has_critical_twin(subject: Subject) -> bool:
+    labels = subject.get("alert_labels")
+    if subject.get("state") != _WARNING or not labels:
+        return False
+    # A silenced alert pages nobody, so it must not stand in for the warning.
+    critical = (
+        alert for alert in subject.get("alerts") or () if alert["state"] == _CRITICAL and not alert.get("maintenance")
+    )
+    return any(differ_only_in_severity(labels, alert.get("labels", ())) for alert in critical)
 
 
 def _list_handlers(match: SubjectMatch, matches: Sequence[SubjectMatch]) -> list[ActiveRule]:

@@ -31,6 +31,8 @@ Occasion = Literal[
     "new_alerts",  # Alerts joined the alarm, or got worse, after the recipient's last page.
     "left_group",  # The alarm is still active, although its cause no longer explains it.
     "stayed_down",  # An alarm that flapped, or kept coming back, has failed for five minutes without a break.
+    "informed",  # The recipient's alarms are left to the team of their cause. This is no page.
+    "alerts_ended",  # The alerts that the recipient was paged for have ended, while others of the alarm fire on.
     "fallback",  # The rule reached nobody, so the message goes to the site's fallback recipients.
 ]
 
@@ -61,7 +63,9 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         late_followers: The names of the first few alarms that joined the group long after the last message about it.
         alerts: The ids of the firing alerts that it pages for, the new ones first.
         new_alerts: How many alerts are new or worse since the recipient's last page, including those that ended.
-        ended_alerts: The texts of the alerts that were due for a page, and ended before one named them.
+        ended_alerts: The texts of the alerts that were due for a page, and ended before one named them. With the
+            occasion ``alerts_ended``, those of the recipient's alerts.
+        remaining_alerts: With that occasion, how many alerts of the alarm still fire.
         resumed_after: Why the rule had stopped paging, as a reason code such as ``snoozed`` or ``ok``.
         resumed_because: What ended an acknowledgement, a snooze or a cancellation, as the alarm's history has it.
         past: Set if the message reports a problem that is already over.
@@ -87,6 +91,7 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     alerts: tuple[str, ...] = ()
     new_alerts: int = 0
     ended_alerts: tuple[str, ...] = ()
+    remaining_alerts: int = 0
     resumed_after: str = ""
     resumed_because: str = ""
     past: PastProblem | None = None

@@ -249,7 +249,12 @@ class _PageBuilder:
         return self._name_alerts(context)
 
     def _find_ended_mark(self, *, since: float) -> str:
-        """Return the acknowledgement or cancellation of the alarm that new evidence has ended, or an empty string."""
+        """Return the acknowledgement or cancellation of the alarm that new evidence has ended, or an empty string.
+
+        If the alarm was resolved meanwhile, return ``ok``: the news is that the problem is back.
+        """
+        if since < self.about.history.reopened_at:
+            return "ok"
         ended = (period.mute.reason for period in self.about.mute_periods if since <= period.end <= self._group.now)
         return next((reason for reason in ended if reason in ("acknowledged", "cancelled")), "")
 

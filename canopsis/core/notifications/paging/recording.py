@@ -11,6 +11,7 @@ from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import Subject, firing_alerts, rank_priority, subjects_by_team
 from canopsis.core.alarms.change import WITH_CAUSE, Change, speaker
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
+from canopsis.core.alarms.labels import differ_only_in_severity
 from canopsis.core.alarms.paging_history import (
     NEVER,
     AlertHistory,
@@ -37,8 +38,15 @@ from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RE
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
 from canopsis.core.notifications.paging.timelines import fold_old_spans
 from canopsis.core.notifications.recipients.directory import owners_of
-from canopsis.core.notifications.rule import Mode, Rules
-from canopsis.core.notifications.rule_matching import AlertSubjects, SubjectMatch, match_alarm, match_alert, with_state
+from canopsis.core.notifications.rule import HAS_CRITICAL_TWIN, Mode, Rules
+from canopsis.core.notifications.rule_matching import (
+    AlertSubjects,
+    SubjectMatch,
+    match_alarm,
+    match_alert,
+    with_state,
+    with_twin_field,
+)
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.status import FLAPPING, STATES
 
@@ -165,6 +173,8 @@ class Recorder:
         firing = firing_alerts(alarm) if alarm.open else []
         # A check changes only its own alert. Matching the others again would take quadratic time.
         changed = [alert for alert in change.alerts or () if alert.state] if is_check and alarm.alerts else firing
+        if changed is not firing and HAS_CRITICAL_TWIN in self.rules.fields:
+            changed += [alert for alert in firing if _may_be_twin(alert, change.alerts or ())]
         lag = now - source_time(event) if is_check else None
         has_changed = False
 
@@ -230,6 +240,7 @@ class Recorder:
         self, subjects: AlertSubjects, previous: AlertSpan | None, words: Collection[str]
     ) -> tuple[Route, ...]:
         """Remember the result for alerts that no rule can tell apart. A storm has thousands of those."""
+        subjects = with_twin_field(self.rules, subjects)
         started = _list_rules(previous) if previous and previous.state else ()
         values = [(team, owners_of(subject), [read(subject) for read in self._readers]) for team, subject in subjects]
         key = repr((values, sorted(started), sorted(words)))
@@ -359,6 +370,12 @@ def _continue_history(earlier: PagingHistory | None, alarm: Alarm, now: float) -
     return PagingHistory(id=alarm.id, is_manual=(alarm.connector, alarm.connector_name) == PAGE_SOURCE)
 
 
+def _may_be_twin(alert: Alert, changed: Iterable[Alert]) -> bool:
+    """Whether an alert is a warning whose rules can depend on one of the changed alerts."""
+    others = (other for other in changed if other.id != alert.id)
+    return alert.state == _WARNING and any(differ_only_in_severity(alert.labels, other.labels) for other in others)
+
+
 def _list_rules(span: AlertSpan) -> set[str]:
     return {rule for route in span.routes for rule in route.rules}
 
@@ -442,6 +459,7 @@ def _record_phase(phases: tuple[Phase, ...], alarm: Alarm, windows: Windows, now
         is_flapping=alarm.unstable is not None and alarm.unstable.status == FLAPPING,
         is_left_to_cause=alarm.cause is not None and alarm.cause.is_left_to_cause,
         is_dismissed=not alarm.open and bool(alarm.state),
+        informs_team=alarm.cause is not None and alarm.cause.informs_team,
     )
     if last is not None and structs.replace(last, at=now) == phase:
         return phases

@@ -181,6 +181,7 @@
  * @property {string} [similar]
  * @property {string} [root_id]
  * @property {boolean} [is_left_to_cause]
+ * @property {boolean} [informs_team]
  */
 
 /**
