@@ -159,7 +159,9 @@ def _start_escalations(
             waiting.append(problem)
     if len(waiting) < len(waits_by_problem):
         escalations = advance()
-    unexcused = [item for item in left_to_cause if not _leave_to_cause(item[0], escalations, by_alarm, group)]
+    unexcused = [
+        item for item in left_to_cause if not _leave_to_cause(item[0], escalations, by_alarm, group, waiting=waiting)
+    ]
     for problem, key, goal in unexcused:
         by_goal.setdefault((key, goal), []).append(problem)
     return advance() if unexcused else escalations, waiting
@@ -249,7 +251,12 @@ def _was_left_to_cause(problem: Problem) -> bool:
 
 
 def _leave_to_cause(
-    problem: Problem, escalations: Sequence[Escalation], by_alarm: Mapping[Member, Sequence[Problem]], group: Group
+    problem: Problem,
+    escalations: Sequence[Escalation],
+    by_alarm: Mapping[Member, Sequence[Problem]],
+    group: Group,
+    *,
+    waiting: Collection[Problem],
 ) -> bool:
     """Return whether a follower needs no page, because its cause's own team has been reached or is about to be."""
     assert problem.stay is not None  # noqa: S101 - only followers are left to their cause
@@ -264,6 +271,8 @@ def _leave_to_cause(
         covers = (cover for other in of_cause for cover in other.covers if cover.is_counting)
         if any(cover.page.is_delivered and cover.page.entry.occasion != "fallback" for cover in covers):
             reach = Reach.REACHED
+        elif any(other in waiting for other in of_cause):
+            reach = Reach.IN_FLIGHT  # Its page is due, and only waits, for example for grouping.
     if reach is Reach.REACHED:
         problem.state, problem.verdict = "muted", Verdict("left_to_cause")
         return True

@@ -80,8 +80,11 @@ def _wait_after_return(problem: Problem, group: Group) -> Verdict | None:
     """An alert that fails again has probably come back together with its cause, or with its similar alerts."""
     member, failures = problem.member, problem.timeline.failures
     was_similar = any(phase.similar for phase in member.history.phases)
-    if was_similar and failures and not group.has_passed(until := failures[-1].start + MIN_SIMILAR_WAIT):
-        return Verdict("grouping", until=until)
+    if was_similar and failures:
+        until = failures[-1].start + MIN_SIMILAR_WAIT
+        if not group.has_passed(until):
+            return Verdict("grouping", until=until)
+        return next(_wait_for_grouping(problem, group, since=until), None)
     return next(_wait_for_grouping(problem, group), None) if member.stays else None
 
 
@@ -132,12 +135,12 @@ def _wait_for_cause(problem: Problem, stay: Stay) -> Verdict:
     return Verdict("young", until=max([min(began_at, problem.ready_at + MAX_EXTRA_CAUSE_WAIT) + after, *delays]))
 
 
-def _wait_for_grouping(problem: Problem, group: Group) -> Iterator[Verdict]:
+def _wait_for_grouping(problem: Problem, group: Group, *, since: float = 0.0) -> Iterator[Verdict]:
     holds, phase = group.holds, problem.member.phase
     alarm_id = (problem.stay.cause if problem.stay else problem.member).alarm.id
     grouped_until = holds.regroups_since.get(alarm_id, holds.grouped_until)
     # An alarm that has just changed its group may be about to change it again.
-    due_at = max(problem.ready_at, phase.at) if problem.member.stays else problem.ready_at
+    due_at = max(problem.ready_at, since, phase.at if problem.member.stays else 0.0)
     if grouped_until is not None and grouped_until <= due_at:
         is_joining = alarm_id in holds.joining
         until = due_at + (MAX_JOINING_WAIT if is_joining else MAX_GROUPING_WAIT)
