@@ -142,7 +142,7 @@ def test_the_first_page_waits_for_an_alert_from_the_next_evaluation():
 
 
 def test_a_group_that_comes_back_after_its_resolution_sends_one_page_and_one_resolution_each_time():
-    changes = (("10:00:00", CRITICAL), ("10:02:40", OK), ("10:04:00", CRITICAL))
+    changes = (("10:00:00", CRITICAL), ("10:07:40", OK), ("10:09:00", CRITICAL))
     reports = (
         Report(at(time_of_day) + 1.5 * number, f"{host.name}/disk", state)
         for time_of_day, state in changes
