@@ -97,10 +97,17 @@ def _is_separate_report(escalation: Escalation) -> bool:
 class _PageBuilder:
     def __init__(self, debts: Debts, others: Sequence[Escalation], group: Group) -> None:
         self._group = group
-        # A request must be shown, and a report only names the problems that no page does.
+        # A request must be shown, and a report only names the problems that no page does. The order of the debts
+        # follows the ids of the alarms, so that of the rules decides among equals.
         self._escalation, self._owed = min(
             debts,
-            key=lambda debt: (debt[0].request is None, debt[0].goal is Goal.REPORT, _OCCASIONS.index(debt[1].occasion)),
+            key=lambda debt: (
+                debt[0].request is None,
+                debt[0].goal is Goal.REPORT,
+                _OCCASIONS.index(debt[1].occasion),
+                debt[0].rule.rule.priority,
+                debt[0].rule.rule.id,
+            ),
         )
         self._claiming = [escalation for escalation, _ in debts]
         self._destination = self._owed.destination

@@ -224,3 +224,13 @@ def test_the_rules_that_do_not_apply_are_explained_with_the_closest_first():
 def test_an_open_ended_run_stops_despite_frequent_reminders_and_says_when():
     result = run(CHAT | {"repeat": "1m", "escalate": [{"after": "300d", "to": ["pager"]}]}, events=[check()])
     assert NOW + 3600 < result.stop == result.messages[-1].t < NOW + 86_400
+
+
+@pytest.mark.parametrize("others", range(6))
+def test_a_page_that_two_rules_owe_at_once_is_that_of_the_first_rule(others):
+    # Other alarms give these two other ids, which must not decide whose templates the page gets.
+    events = [check(component=f"other{number}", connector="nagios") for number in range(others)]
+    events += [check(state=1, parents=["sw"]), check(component="sw")]
+    rules = [{"pattern": {"connector": "icinga", "state": state}, "to": ["pager"], "after": 30} for state in (2, 1)]
+    sent = run(*rules, DIRECT, events=events).messages
+    assert [message.rule for message in sent if message.receiver == "pager"] == ["r0"]
