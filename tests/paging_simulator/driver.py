@@ -216,10 +216,9 @@ class AlarmList:
 
     def report(self, report: scenario.Report) -> None:
         simulation = self._simulation
-        others = [other for other in self._firing.get(report.entity, ()) if other.key != report.key]
         if not report.is_backlog:
-            firing = (other for other in (*others, report) if not report.ends(other))
-            self._firing[report.entity] = list(firing)
+            earlier = (other for other in self._firing.get(report.entity, ()) if not replaces(report, other))
+            self._firing[report.entity] = [*earlier, report] if report.state else list(earlier)
         for check in simulation.worker.decode(simulation.web_server.report(report)):
             self.keys[check.alert_fingerprint] = report.key
             # A message calls a plain check by its name if the alarm had no other alert while that failed.
@@ -409,6 +408,13 @@ class AlarmList:
 
     def _event(self, struct: type, entity: str, **fields: object):
         return struct(**payloads.event_names(entity), timestamp=self._simulation.now, **fields)
+
+
+def replaces(report: scenario.Report, earlier: scenario.Report) -> bool:
+    """Whether a source no longer repeats an earlier report. One replica's recovery leaves the other's alert firing."""
+    if report.state:
+        return report.key == earlier.key
+    return report.ends(earlier) and (not report.key or report.replica == earlier.replica)
 
 
 def entity_of(alarm: Alarm) -> str:
