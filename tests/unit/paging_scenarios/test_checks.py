@@ -294,3 +294,22 @@ def test_a_failed_chat_does_not_rely_on_a_page_from_an_earlier_critical_spell():
         rules=(Rule("rule1", to=("pager",), after=30, hours=(at("08:00:00"), at("18:00:00")), broken_template=True),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )
+
+
+def test_after_the_hours_of_a_rule_the_first_on_call_can_have_become_the_second():
+    assert_guarantee_holds(
+        Report(at("17:57:17.1"), "sw1-h1/sql", CRITICAL),
+        rules=(
+            Rule(
+                "varied126",
+                to=("rota:ops",),
+                escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+                hours=(at("01:00:00"), at("17:59:00")),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

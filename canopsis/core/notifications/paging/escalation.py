@@ -292,9 +292,10 @@ class Escalation:
     def _resolve(self, addresses: Sequence[str], at: float) -> Audience:
         audience = self.directory.audience(addresses, self.owners, at)
         self._group.wake_by(audience.valid_until)
-        if at < self._now:
-            present = self.directory.audience(addresses, self.owners, self._now)
-            self._off_call |= audience.destinations.keys() - present.destinations.keys()
+        if self._hours_end is not None:
+            # Somebody whose shift in one step has ended can be on call for the next.
+            present = self.directory.audience(addresses, self.owners, self._now).destinations
+            self._off_call = (self._off_call | audience.destinations.keys()) - present.keys()
         return audience
 
     def _is_new_on_call(self, destination: Destination, step: int, taken_at: float) -> bool:
