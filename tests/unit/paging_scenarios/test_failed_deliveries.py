@@ -141,3 +141,30 @@ def test_a_plain_check_that_ended_while_the_sender_was_down_is_reported_with_the
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_the_fallback_does_not_wait_although_another_rule_has_needed_it_for_a_similar_alert():
+    assert_guarantee_holds(
+        Report(
+            at("07:42:59"),
+            "sw2-h0/pod",
+            CRITICAL,
+            key="alert100",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("07:43:40.5"), "sw1-h1/pod", WARNING, key="alert103", team="dba"),
+        Report(at("07:43:54"), "sw1-h0/pod", CRITICAL, key="alert102"),
+        Outage(at("07:46:20"), at("07:52:56"), "pager", False),
+        rules=(Rule("rule2", to=("pager",)), Rule("varied70", to=("alarm:team",))),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="web"),
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        groups_bursts=True,
+    )

@@ -362,7 +362,8 @@ class Escalation:
     ) -> Occasion | None:
         """Return why to page a destination about problems that it does not know of, or None if they can wait."""
         earlier = self._list_pages_about_subject(name, new)
-        is_first_fallback = occasion == "fallback" and all(page.entry.occasion != "fallback" for page in earlier)
+        fallbacks = (claim for page in earlier if page.entry.occasion == "fallback" for claim in page.entry.claims)
+        is_first_fallback = occasion == "fallback" and all(claim.rule != self.rule_id for claim in fallbacks)
         if occasion == "escalation" or is_first_fallback or not earlier or self.request is not None:
             return occasion
         last = earlier[-1].entry
