@@ -412,9 +412,9 @@ class AlarmList:
 
 def replaces(report: scenario.Report, earlier: scenario.Report) -> bool:
     """Whether a source no longer repeats an earlier report. One replica's recovery leaves the other's alert firing."""
-    if report.state:
-        return report.key == earlier.key
-    return report.ends(earlier) and (not report.key or report.replica == earlier.replica)
+    if report.key or report.state:
+        return (report.key, report.replica) == (earlier.key, earlier.replica)
+    return report.ends(earlier)
 
 
 def entity_of(alarm: Alarm) -> str:

@@ -220,3 +220,51 @@ def test_a_check_that_fails_again_after_its_cause_has_recovered_is_paged_at_once
         rules=(Rule("page", to=("rota:ops",)), Rule("varied967", to=("ops-chat",), after=120)),
         hosts=(Host("db1", parent="sw1", team="dba"),),
     )
+
+
+def test_an_expired_alert_that_returns_after_its_cause_has_recovered_is_paged_at_once():
+    assert_guarantee_holds(
+        Report(at("02:07:58.4"), "sw2-h0", CRITICAL),
+        Report(
+            at("02:10:37"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            started=at("02:10:37"),
+            expires=at("02:15:17"),
+        ),
+        Report(at("02:18:56.7"), "sw2-h0", OK),
+        Report(
+            at("02:20:07"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            started=at("02:20:07"),
+            expires=at("02:24:47"),
+        ),
+        rules=(Rule("varied386", to=("pager",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_an_alert_that_outlasted_a_cause_shares_its_page_with_a_later_one_of_its_alarm():
+    assert_guarantee_holds(
+        Report(at("13:21:27.4"), "sw1-h0", UNKNOWN),
+        Report(at("14:05:55.7"), "sw1-h0/app0", CRITICAL, key="alert1", team="net"),
+        Report(at("14:15:00.3"), "sw1-h0", OK),
+        Report(
+            at("14:22:13.6"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule0", to=("alarm:team",), hours=(at("14:24:00"), at("23:00:00"))),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )

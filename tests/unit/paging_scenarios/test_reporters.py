@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from tests.paging_simulator.runner import simulate
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Report, Rule
+from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Report, Rule, Step
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, build_day, list_pages
 
 RULES = (Rule("page", to=("pager",), repeat=86_400),)
@@ -61,4 +61,57 @@ def test_an_alert_that_starts_again_after_the_hours_of_its_rule_waits():
         ),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), hours=(at("01:00:00"), at("07:49:00"))),),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+    )
+
+
+def test_an_alert_that_returns_shares_the_next_summary():
+    assert_guarantee_holds(
+        Report(
+            at("02:05:47"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("02:10:37"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            started=at("02:10:37"),
+            expires=at("02:15:17"),
+        ),
+        Report(
+            at("02:17:26.5"), "sw2-h0/app0", WARNING, key="alert3", format="pagerduty", labels={"severity": "warning"}
+        ),
+        Report(
+            at("02:20:07"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            started=at("02:20:07"),
+            expires=at("02:24:47"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )
+
+
+def test_a_cancelled_alarm_opens_again_while_one_replica_reports_its_alert():
+    assert_guarantee_holds(
+        Report(
+            at("00:01:40"), "sw1/app", CRITICAL, key="a", format="alertmanager", replica="a", started=at("00:01:40")
+        ),
+        Report(
+            at("00:01:41"), "sw1/app", CRITICAL, key="a", format="alertmanager", replica="b", started=at("00:01:40")
+        ),
+        Report(at("00:01:42"), "sw1/app", OK, key="a", format="alertmanager", replica="b", started=at("00:01:40")),
+        Act(at("00:07:42.207"), "sw1/app", "cancel", on_cause=True),
+        rules=(Rule("page", to=("pager",)),),
     )

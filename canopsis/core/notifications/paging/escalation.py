@@ -422,7 +422,7 @@ class Escalation:
         For similar alerts, the first page counts as a summary too.
         """
         head = new[0].cause or new[0].member
-        ready_at = min(max(problem.ready_at, problem.timeline.renewed_at) for problem in new)
+        ready_at = min(max(problem.ready_at, problem.timeline.returned_at) for problem in new)
         if self.goal is not Goal.REPORT:
             # Other pages, such as reminders, would have named a similar alert that had joined before them.
             waits_after_any = self.subject == head.similar

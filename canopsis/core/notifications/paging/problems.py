@@ -204,18 +204,19 @@ def _list_stays(problem: Problem, group: Group) -> list[Stay]:
 
 
 def _end_at_recovery(stay: Stay, problem: Problem) -> Stay:
-    """A cause does not explain an alert that has been OK since the cause began, or has started again since it ended."""
+    """A cause does not explain an alert that has been OK since the cause began, or that came back after it ended."""
     timeline, alerts = problem.timeline, problem.member.history.alerts
-    if timeline.began_at <= stay.recovered_at < timeline.renewed_at < stay.end:
-        return stay._replace(end=timeline.renewed_at, recovered_at=NEVER)
+    if not timeline.failures:
+        return stay
+    ends = [timeline.returned_at] if timeline.began_at <= stay.recovered_at < timeline.returned_at else []
     # Grouping has judged an alarm's only alert when it began, but it cannot tell several apart.
     spans = alerts[timeline.alert].spans if len(alerts) > 1 else timeline.spans
-    if len(spans) < 2 or not timeline.failures:
-        return stay
-    cause_began_at = stay.cause.find_last_failure(stay.end)
-    recoveries = (span.at for span in spans if not (span.state or span.is_expired or span.is_final))
-    ok_at = next((at for at in recoveries if cause_began_at < at <= timeline.failures[-1].start), NEVER)
-    return stay._replace(end=ok_at, recovered_at=NEVER) if ok_at < stay.end else stay
+    if len(spans) > 1:
+        cause_began_at = stay.cause.find_last_failure(stay.end)
+        recoveries = (span.at for span in spans if not (span.state or span.is_expired or span.is_final))
+        ends += [at for at in recoveries if cause_began_at < at <= timeline.failures[-1].start]
+    end = min(ends, default=NEVER)
+    return stay._replace(end=end, recovered_at=NEVER) if end < stay.end else stay
 
 
 def _keeps_own_escalation(problem: Problem, stay: Stay, group: Group) -> bool:
@@ -247,7 +248,8 @@ def _choose_subject(problem: Problem, group: Group) -> None:
 
     # The followers that outlast their cause share their messages, and so do their own followers.
     head = problem.cause or member
-    outlasted = _find_outlasted(head, stays if head is member else head.stays, problem.rule.act.after)
+    shared = [stay for stay in head.stays if head is not member or not _keeps_own_escalation(problem, stay, group)]
+    outlasted = _find_outlasted(head, shared, problem.rule.act.after)
     problem.subject = f"after {outlasted.history.id}" if outlasted else head.similar or head.history.id
 
 

@@ -87,6 +87,11 @@ class Timeline:
         """When the alert last stopped failing, or NEVER if it fails now."""
         return self.failures[-1].end if self.failures else self.ends_at - RECOVERY_TIME
 
+    @property
+    def returned_at(self) -> float:
+        """When the alert last began or came back from a break."""
+        return max(self.renewed_at, self.failures[-1].start) if self.failures else self.renewed_at
+
     def was_failing(self, at: float) -> bool:
         return any(failure.start <= at < failure.end for failure in self.failures)
 
