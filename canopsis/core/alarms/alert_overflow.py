@@ -69,8 +69,7 @@ def repeat_member(entry: Alert, alert: Alert) -> Alert:
     known, reporter = _get_reporters(entry, alert), _reporter_of(alert)
     if reporter not in known:
         entry = _set_reporters(entry, alert, [*known, reporter])
-    may_have_dropped_tags = entry.fingerprint == _last_entry_name(entry.state)
-    if not may_have_dropped_tags and any(tag not in entry.tags for tag in alert.tags):
+    if not may_drop_tags(entry) and any(tag not in entry.tags for tag in alert.tags):
         tags, labels = _merge_tags(entry.tags, alert.tags), _merge_tags(entry.labels, alert.labels)
         entry = structs.replace(entry, tags=tags, labels=labels)
     return _extend_expiry(entry, alert)
@@ -112,6 +111,11 @@ def add_member(alerts: Sequence[Alert], alert: Alert) -> tuple[Alert | None, Ale
         marks=(),
         overflow=overflow,
     )
+
+
+def may_drop_tags(entry: Alert) -> bool:
+    """Whether an entry takes the alerts for which its alarm has no other room."""
+    return entry.fingerprint == _last_entry_name(entry.state)
 
 
 def _last_entry_name(state: int) -> str:

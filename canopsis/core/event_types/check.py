@@ -1,11 +1,13 @@
 """The ``check`` event, which reports the state of an entity. A non-OK state opens an alarm."""
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert, AlertReporter, EndedAlert
 from canopsis.core.alarms.alert_annotations import sent_annotations
+from canopsis.core.alarms.alert_overflow import may_drop_tags
 from canopsis.core.alarms.alert_updates import (
     NEW_ALERT,
     AlertUpdate,
@@ -170,6 +172,38 @@ def find_reporter(event: Check, alarm: Alarm, now: float) -> tuple[Alert, AlertR
     report = _build_report(event, min(event.timestamp, now))
     alert = find_stored_alert(alarm.alerts, report)
     return None if alert is None or alert.overflow is not None else (alert, report.reporter)
+
+
+class EntryChange(NamedTuple):
+    """A check that adds its alert to an entry of merged alerts, or takes it out, and changes no other alert.
+
+    Attributes:
+        alerts: All alerts of the alarm afterwards.
+    """
+
+    check: Check
+    entry_id: str
+    alerts: list[Alert]
+
+    def is_like(self, other: EntryChange) -> bool:
+        return (self.entry_id, self.check.state) == (other.entry_id, other.check.state)
+
+
+def find_entry_change(event: Check, alarm: Alarm, earlier: Sequence[EndedAlert], now: float) -> EntryChange | None:
+    """Return what a check does to an entry of merged alerts, unless it does anything else, or begins or ends it."""
+    if not event.state_type or alarm.silence is not None or not any(alert.overflow for alert in alarm.alerts):
+        return None
+    before = reported_alerts(alarm)
+    update = _apply_to_alerts(event, alarm, min(event.timestamp, now))
+    if len(update.alerts) != len(before) or update.is_new != bool(event.state):
+        return None
+    changed = [(old, new) for old, new in zip(before, update.alerts, strict=True) if old is not new and old != new]
+    if len(changed) != 1 or is_overtaken(event, alarm, earlier, now):
+        return None
+    [(old, new)] = changed
+    # Rules must see each tag before its entry drops it.
+    is_entry = new.overflow is not None and new.id == old.id and not may_drop_tags(new)
+    return EntryChange(event, new.id, update.alerts) if is_entry else None
 
 
 def is_current_failure(event: Check, alarm: Alarm) -> bool:

@@ -1,10 +1,10 @@
 """The alarm engine: caches open alarms, writes each once per batch, and publishes an alert for each change."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from math import inf
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 import msgspec
 from msgspec import UNSET, UnsetType, structs
@@ -18,7 +18,7 @@ from canopsis.core.decoding.envelope import Envelope, Suppression
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.alerts import AlertsEnd
-from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.check import Check, EntryChange, find_entry_change
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.event_types.wake import Wake
@@ -128,9 +128,19 @@ class _CachedEntity(LastOk):
         return structs.replace(alarm, last_event=last, events_count=alarm.events_count + self.unwritten)
 
 
+class _HeldCheck(NamedTuple):
+    change: EntryChange
+    around: AlarmContext
+
+
 @dataclass(slots=True)
 class _BatchState:
-    """The inputs and accumulated results of the batch that is being processed."""
+    """The inputs and accumulated results of the batch that is being processed.
+
+    Attributes:
+        held: By entity id, the last of a series of checks that add to or remove from one entry of merged alerts. Only
+            that check goes through the lifecycle, because each change costs as much as the alarm has alerts.
+    """
 
     effects: Effects
     alarm_writes: AlarmWrites
@@ -139,6 +149,7 @@ class _BatchState:
     envelope: Envelope
     has_business_services: bool
     storm: StormBatch | None
+    held: dict[str, _HeldCheck] = field(default_factory=dict)
 
 
 class AlarmEngine(Engine):
@@ -205,6 +216,9 @@ class AlarmEngine(Engine):
                     repetitions[index].record(check, now)
             else:
                 effects.forward[index] = _with_outcome(own, known.alarm, None)
+        if history is not None:
+            for entity in list(work.held):
+                self._apply_held(entity, work, history)
         effects.write = work.alarm_writes.writes(now, topics)
         if effects.counts:
             late = (event for event in effects.forward if type(event) is Check and event.late)
@@ -254,6 +268,8 @@ class AlarmEngine(Engine):
         """Return the entities whose alarms may change, and the repetitions that events continue, by their index."""
         may_change, repetitions = set[str](), dict[int, Repetition]()
         for index, event in zip(indexes, events, strict=True):
+            if event.entity_id in may_change:
+                continue
             known = self._memory[event.entity_id]
             if known.repeats is not None and (repetition := known.repeats.find(event, now)):
                 repetitions[index] = repetition
@@ -316,6 +332,7 @@ class AlarmEngine(Engine):
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""
         known, effects, now = self._memory[event.entity_id], work.effects, work.now
+        entry_change = self._follow_series(event, work, history)
         alarm = known.current(now)
         own, is_duplicate = history.identify(event)
         reuses_id = own is not event
@@ -351,6 +368,35 @@ class AlarmEngine(Engine):
             own = self._record_check(own, known, effects, now)
             if own.late:
                 return own
+            if entry_change is not None:
+                _hold(entry_change._replace(check=own), around, known=known, work=work)
+                return own
+        return _with_outcome(own, alarm, self._change_alarm(own, alarm, around, work=work, history=history))
+
+    def _follow_series(self, event: Event, work: _BatchState, history: ProcessedEvents) -> EntryChange | None:
+        """Return what an event does to an entry of merged alerts. If it ends a series, apply the held check first."""
+        known = self._memory[event.entity_id]
+        alarm = known.alarm
+        if alarm is None or not alarm.alerts:
+            return None
+        held = work.held.get(event.entity_id)
+        if held is not None:
+            alarm = structs.replace(alarm, alerts=held.change.alerts)
+        change = find_entry_change(event, alarm, known.ended_alerts, work.now) if type(event) is Check else None
+        if held is None or (change is not None and change.is_like(held.change)):
+            return change
+        self._apply_held(event.entity_id, work, history)
+        return None
+
+    def _apply_held(self, entity_id: str, work: _BatchState, history: ProcessedEvents) -> None:
+        change, around = work.held.pop(entity_id)
+        self._change_alarm(change.check, self._memory[entity_id].current(work.now), around, work=work, history=history)
+
+    def _change_alarm(
+        self, own: Event, alarm: Alarm | None, around: AlarmContext, *, work: _BatchState, history: ProcessedEvents
+    ) -> Change | None:
+        """Take an event through the lifecycle, and queue its change to be stored and published."""
+        known, now = self._memory[own.entity_id], work.now
         change = apply(own, alarm, self._rules, now, newest=0.0, around=around)
         if change is not None and alarm is not None and alarm.alerts and type(own) is Check and not change.alarm.state:
             known.last_ok = change.alarm.updated  # An entity is OK only once its last alert is.
@@ -374,7 +420,7 @@ class AlarmEngine(Engine):
             if known.alarm is None:
                 known.ended_alerts = change.alarm.ended_alerts or ()
             known.unrecovered = change.alarm if known.alarm is None and change.alarm.state else None
-        return _with_outcome(own, alarm, change)
+        return change
 
     def _record_change(self, change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
         """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
@@ -423,6 +469,15 @@ class AlarmEngine(Engine):
                 was_failing=was_failing,
                 may_lack_repeats=alarm is not None and bool(alarm.alerts),
             )
+
+
+def _hold(change: EntryChange, around: AlarmContext, *, known: _CachedEntity, work: _BatchState) -> None:
+    """Hold back a check. The one that was held before it only leaves its alert, and is stored with this one."""
+    earlier = work.held.get(change.check.entity_id)
+    if earlier is not None and known.alarm is not None:
+        known.alarm = structs.replace(known.alarm, alerts=earlier.change.alerts)
+        known.unwritten += 1
+    work.held[change.check.entity_id] = _HeldCheck(change, around)
 
 
 def _store_repeats(known: _CachedEntity, lost: Sequence[tuple[str, AlertReporter]] | None, work: _BatchState) -> None:
