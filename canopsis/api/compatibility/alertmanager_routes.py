@@ -8,8 +8,9 @@ import msgspec
 from flask import Response
 
 from canopsis import __version__
+from canopsis.api.backend.rendered_alarms import RenderedAlert
 from canopsis.api.compatibility import silences, snoozes
-from canopsis.api.compatibility.firing_alerts import firing_alarms
+from canopsis.api.compatibility.firing_alerts import BATCH_SIZE, MatchingAlarm, firing_alarms, read_firing
 from canopsis.api.compatibility.label_matchers import Matcher, labels_of, read, time_text
 from canopsis.api.events.routes import EventResult
 from canopsis.api.events.sources_routes import ALERTMANAGER_RESPONSES, receive_as_alertmanager
@@ -20,10 +21,12 @@ from canopsis.api.http.responses import bare, bare_pieces
 from canopsis.api.json_encoding import EncodedArray, encode
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.batches import chunks
 from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.core.parameters import flag, repeated, text
 from canopsis.sources.conversion import SourceQuery
 from canopsis.sources.webhooks import alertmanager
+from canopsis.store import alarms
 
 resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)
 silences.declare(resource)
@@ -75,11 +78,11 @@ class AlertmanagerAlert(msgspec.Struct):
     labels: dict[str, str]
     annotations: dict[str, str]
     startsAt: str  # noqa: N815 - Alertmanager's field name
-    endsAt: str  # noqa: N815 - Alertmanager's field name
     updatedAt: str  # noqa: N815 - Alertmanager's field name
     generatorURL: str  # noqa: N815 - Alertmanager's field name
     receivers: list[dict[str, str]]
     status: AlertStatus
+    endsAt: str  # noqa: N815 - Alertmanager's field name
 
 
 @resource.get(
@@ -92,7 +95,7 @@ class AlertmanagerAlert(msgspec.Struct):
 )
 def alerts(call: Call) -> Response:
     array = EncodedArray(call.reserve)
-    for alert in _matching_alerts(call):
+    for _, alert in _matching_alerts(call):
         array.append(alert)
     return bare_pieces(array.pieces())
 
@@ -125,8 +128,8 @@ def send_alerts(call: Call) -> Response:
 )
 def groups(call: Call) -> Response:
     by_name: dict[str, EncodedArray] = defaultdict(lambda: EncodedArray(call.reserve))
-    for alert in _matching_alerts(call):
-        by_name[alert.labels["alertname"]].append(alert)
+    for name, alert in _matching_alerts(call):
+        by_name[name].append(alert)
     pieces = [b"["]
     for index, (name, array) in enumerate(by_name.items()):
         labels, receiver = encode({"alertname": name}), encode({"name": RECEIVER})
@@ -153,18 +156,41 @@ def _selects_receiver(matchers: list[str] | None) -> bool:
     return all(matcher.test()(RECEIVER if matcher.name == "name" else "") for matcher in map(read, matchers or ()))
 
 
-def _matching_alerts(call: Call) -> Iterator[AlertmanagerAlert]:
+def _matching_alerts(call: Call) -> Iterator[tuple[str, msgspec.Raw]]:
+    """Yield the name and the JSON of each requested alert."""
     query: AlertsQuery = call.query
     wanted = [read(matcher) for matcher in query.filter or ()]
     if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
     if not _selects_receiver(query.receiver_matchers):
         return
-    for alarm, singles in firing_alarms(call, wanted):
-        for single in singles:
-            is_requested = query.silenced if single.snooze or single.maintenance else query.active
-            if is_requested:
-                yield _alert(single, _fingerprint(alarm, single), call.now)
+    tail = encode(time_text(call.now + ENDS_IN)) + b"}"
+    for rendered in map(_render, firing_alarms(call, wanted)) if wanted else _render_all(call):
+        for name, is_silenced, head in rendered:
+            if query.silenced if is_silenced else query.active:
+                yield name, msgspec.Raw(head + tail)
+
+
+def _render_all(call: Call) -> Iterator[list[RenderedAlert]]:
+    """Yield the alerts of each open alarm. Only the alarms that have changed since the last list are read in full."""
+    cache, revisions = call.site.rendered_alarms, call.ask(alarms.list_open_revisions, call.scope)
+    if call.scope is None:
+        cache.keep_only(revisions)
+    by_id = cache.get_current(revisions)
+    for batch in chunks(revisions, BATCH_SIZE):
+        for firing in read_firing(call, [alarm_id for alarm_id in batch if alarm_id not in by_id]):
+            alarm = firing.alarm
+            by_id[alarm.id] = _render(firing)
+            cache.put(alarm.id, (alarm.rev, alarm.last_event), by_id[alarm.id])
+        yield from (by_id.pop(alarm_id, []) for alarm_id in batch)
+
+
+def _render(firing: MatchingAlarm) -> list[RenderedAlert]:
+    converted = (_alert(single, _fingerprint(firing.alarm, single)) for single in firing.singles)
+    return [
+        RenderedAlert(alert.labels["alertname"], bool(alert.status.silencedBy), encode(alert).removesuffix(b'""}'))
+        for alert in converted
+    ]
 
 
 def _fingerprint(alarm: Alarm, single: Alarm) -> str:
@@ -178,8 +204,8 @@ def _fingerprint(alarm: Alarm, single: Alarm) -> str:
     return blake2b(f"{alarm.id} {alert.id}".encode(), digest_size=16).hexdigest()
 
 
-def _alert(alarm: Alarm, fingerprint: str, now: float) -> AlertmanagerAlert:
-    """Convert an alarm that has at most one alert."""
+def _alert(alarm: Alarm, fingerprint: str) -> AlertmanagerAlert:
+    """Convert an alarm that has at most one alert. ``endsAt`` is left empty, because it depends on the time."""
     alert = next(iter(alarm.alerts), None)
     annotations = {"summary": alarm.output, "description": alarm.long_output, "display_name": alarm.display_name}
     if fingerprint != alarm.id:
@@ -195,9 +221,9 @@ def _alert(alarm: Alarm, fingerprint: str, now: float) -> AlertmanagerAlert:
         labels_of(alarm),
         {name: value for name, value in annotations.items() if value},
         time_text(alarm.created if alert is None else alert.started),
-        time_text(now + ENDS_IN),
         time_text(alarm.last_event),
         alert.url if alert is not None and is_web_url(alert.url) else "",
         [{"name": RECEIVER}],
         AlertStatus("suppressed" if silenced else "active", silenced),
+        "",
     )

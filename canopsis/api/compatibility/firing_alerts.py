@@ -1,6 +1,6 @@
 """Reads the firing alerts that match label matchers. There is no limit: Alertmanager's clients do not paginate."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 import msgspec
@@ -14,11 +14,11 @@ from canopsis.core.batches import chunks
 from canopsis.core.matching import pattern as patterns
 from canopsis.store import alarms
 
-_BATCH_SIZE = 500
+BATCH_SIZE = 500
 
 _FIELDS = (
     {field.name for field in msgspec.structs.fields(Alarm) if field.required}
-    | {*SUBJECT_FIELDS, *MUTING_MARKS}
+    | {*SUBJECT_FIELDS, *MUTING_MARKS, "rev"}
     | {"resource", "display_name", "output", "long_output", "infos", "owner", "failed_at", "mark_states", "ack_expires"}
 ) - {"id"}
 
@@ -48,12 +48,16 @@ def firing_alarms(
         return all(any(map(test, subjects)) for test in tests)
 
     alarm_ids = call.ask(alarms.find_candidates, pattern_of(wanted), call.scope, only_snoozed=only_snoozed)
-    for batch in chunks(alarm_ids, _BATCH_SIZE):
+    for alarm, firing in read_firing(call, alarm_ids):
+        if singles := list(filter(matches, firing)) if tests else firing:
+            yield MatchingAlarm(alarm, singles)
+
+
+def read_firing(call: Call, alarm_ids: Iterable[str]) -> Iterator[MatchingAlarm]:
+    """Yield those of these alarms that are open, in order, each with its firing alerts. Raises StoreError."""
+    for batch in chunks(alarm_ids, BATCH_SIZE):
         for alarm in call.ask(alarms.open_in_order, batch, _FIELDS):
-            if singles := [
-                single for single in split_by_alert(alarm) if single.state and (not tests or matches(single))
-            ]:
-                yield MatchingAlarm(alarm, singles)
+            yield MatchingAlarm(alarm, [single for single in split_by_alert(alarm) if single.state])
 
 
 def _with_merged_labels(single: Alarm) -> Iterator[Alarm]:

@@ -132,11 +132,15 @@ def silence_of(window: Document, now: float) -> AlertmanagerSilence:
     period = None if "unusable" in window else schedule_of(window).next(now)
     state: State = "expired" if period is None else "active" if period.start <= now else "pending"
     start, stop = period or _expired_times(window, updated, now)
-    start_text, stop_text = (time_text(min(max(moment, 0.0), LATEST)) for moment in (start, stop))
     description = window.get("requested_by", ""), window.get("reason") or window.get("description", "")
-    return AlertmanagerSilence(
-        window["id"], matchers_of(window), start_text, stop_text, time_text(updated), *description, SilenceStatus(state)
-    )
+    times = _format_times(start, stop, updated)
+    return AlertmanagerSilence(window["id"], matchers_of(window), *times, *description, SilenceStatus(state))
+
+
+@lru_cache(maxsize=2000)
+def _format_times(start: float, stop: float, updated: float) -> tuple[str, str, str]:
+    start_text, stop_text = (time_text(min(max(moment, 0.0), LATEST)) for moment in (start, stop))
+    return start_text, stop_text, time_text(updated)
 
 
 def _expired_times(window: Document, updated: float, now: float) -> tuple[float, float]:

@@ -19,6 +19,7 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.backend.known_heartbeats import KnownHeartbeats
 from canopsis.api.backend.known_keys import KnownKeys
 from canopsis.api.backend.readiness import Readiness
+from canopsis.api.backend.rendered_alarms import RenderedAlarms
 from canopsis.api.backend.rule_counts import RuleCountBuffer
 from canopsis.api.backend.source_mappings import SourceMappings
 from canopsis.api.backend.spool import IntakeSpool, open_spool
@@ -87,6 +88,7 @@ class Site:
     rules: LiveKinds = field(default_factory=LiveKinds)
     heartbeats: KnownHeartbeats = field(default_factory=KnownHeartbeats)
     counting: RuleCountBuffer = field(default_factory=RuleCountBuffer)
+    rendered_alarms: RenderedAlarms = field(default_factory=RenderedAlarms)
     files: dict[str, StaticFile] = field(default_factory=dict)
     """Responses that are generated once and then cached, such as the OpenAPI document."""
     streams: Streams | None = None

@@ -15,7 +15,13 @@ from canopsis.store.alarms.api_reads import (
     matching_ids,
     scoped_filter,
 )
-from canopsis.store.alarms.candidates import build_alarm_prefilter, find_candidates, find_for_windows, stored_field
+from canopsis.store.alarms.candidates import (
+    build_alarm_prefilter,
+    find_candidates,
+    find_for_windows,
+    list_open_revisions,
+    stored_field,
+)
 from canopsis.store.alarms.collection import COLLECTION, INDEXES, LEADING, RETIRED_INDEXES
 from canopsis.store.alarms.lookups import (
     by_ids,
@@ -82,6 +88,7 @@ __all__ = [
     "last_swings",
     "latest",
     "list_by_ids",
+    "list_open_revisions",
     "listing",
     "matching_ids",
     "open_alarm_ids",

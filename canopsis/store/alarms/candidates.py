@@ -36,6 +36,19 @@ def find_candidates(
     return _find_ids(db, condition, within)
 
 
+def list_open_revisions(db: Store, within: Scope | None) -> dict[str, tuple[int, float]]:
+    """Return the ``rev`` and ``last_event`` of the open alarms in a scope by id, the oldest first. Raises StoreError.
+
+    After a restore, ``rev`` alone can come again with another content.
+    """
+    fields = ["rev", "last_event", *(() if within is None else ["entity_id"])]
+    order = [("created", ASCENDING), ("_id", ASCENDING)]
+    with store_errors("reading alarms"):
+        rows = db[COLLECTION].find({"open": True}, fields, sort=order, batch_size=BATCH_SIZE)
+        visible = rows if within is None else (row for row in rows if within.holds(row["entity_id"]))
+        return {row["_id"]: (row.get("rev", 1), row.get("last_event", 0.0)) for row in visible}
+
+
 def find_for_windows(db: Store, patterns: Sequence[Mapping[str, Any]], windows: Sequence[str] | None) -> list[str]:
     """Return the ids of the open alarms that maintenance windows may affect. Raises StoreError.
 

@@ -2,7 +2,9 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Annotated, NamedTuple, get_args
+from typing import Annotated, NamedTuple, cast, get_args
+
+import bson
 
 from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST
 from canopsis.core.entities.scope import Scope
@@ -156,10 +158,12 @@ def _read_versions(db: Store, condition: Condition, paths: Sequence[str], extra:
 def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow_any_size) -> list[Document]:
     """Return the maintenance windows that have not ended, with all fields, sorted by id. Raises StoreError."""
     wanted = _USABLE_WINDOWS | {"ends": {"$gt": now}} | _in_scope(scope)
-    sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
+    documents: list[Document] = []
     with store_errors("reading maintenance windows"):
-        weigh(sum(row["size"] for row in db[rules.COLLECTION].aggregate(sizes)))
-        documents = sorted(db[rules.COLLECTION].find(wanted), key=lambda document: document["id"])
+        for batch in db[rules.COLLECTION].find_raw_batches(wanted, ["id", "rule", "rev", "updated"]):
+            weigh(len(batch))
+            documents += bson.decode_all(cast(bytes, batch), db.codec_options)
+    documents.sort(key=lambda document: document["id"])
     return [document["rule"] | {"rev": document["rev"], "updated": document["updated"]} for document in documents]
 
 

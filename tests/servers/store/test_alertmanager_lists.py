@@ -6,6 +6,7 @@ import pytest
 
 from canopsis.api.http.call import EXTENSION
 from canopsis.core.alarms.alert_overflow import MAX_ALERTS
+from canopsis.store import alarms
 from tests.servers.store.test_inbound_formats import database, site  # noqa: F401 - fixtures
 from tests.support.web import key_of
 
@@ -55,6 +56,22 @@ def test_a_new_critical_alert_is_listed_after_ten_thousand_older_alarms(site):  
     alerts = get(site, "alerts")
     assert (len(alerts), alerts[-1]["labels"]["instance"]) == (10_002, "db1")
     assert [len(group["alerts"]) for group in get(site, "alerts/groups")] == [10_002]
+
+
+def test_a_second_list_reads_only_the_changed_alarms_in_full(busy_site, monkeypatch):
+    before, read_ids, open_in_order = get(busy_site, "alerts"), [], alarms.open_in_order
+    monkeypatch.setattr(
+        alarms, "open_in_order", lambda db, ids, fields: read_ids.extend(ids) or open_in_order(db, ids, fields)
+    )
+    busy_site.act("ack", "plain7/disk")
+    busy_site.check(0, "plain8/disk")
+    busy_site.web.now += 60
+
+    after = get(busy_site, "alerts")
+    assert sorted(read_ids) == sorted(busy_site.alarm(f"{host}/disk")["_id"] for host in ("plain7", "plain8"))
+    assert after == get(busy_site, "alerts", 'absent=""')
+    assert len(after) == len(before) - 1
+    assert after[0]["endsAt"] > before[0]["endsAt"]
 
 
 def test_a_list_that_exceeds_the_memory_limit_is_an_error_and_not_cut_short(busy_site):

@@ -134,6 +134,7 @@ class FakeDatabase:
         page = lambda *_query: self.page  # noqa: E731 - every list answers the same
         self.answers: dict[Callable[..., Any], Callable[..., Any]] = {
             alarms.listing: page,
+            alarms.list_open_revisions: lambda _scope: {},
             alarms.find_candidates: lambda *_query, **_options: [],
             events.listing: page,
             entities.listing: page,

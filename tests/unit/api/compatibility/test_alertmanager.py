@@ -23,6 +23,7 @@ from tests.unit.api.api_fakes import NOW, alarm, sha256
 def store_alarms(api, documents: list[dict[str, Any]]):
     by_id = {document["_id"]: msgspec.convert(document, Alarm) for document in documents}
     api.database.answers[alarms.find_candidates] = lambda *_query, **_options: list(by_id)
+    api.database.answers[alarms.list_open_revisions] = lambda _scope: dict.fromkeys(by_id)
     api.database.answers[alarms.open_in_order] = lambda alarm_ids, _fields: [by_id[key] for key in alarm_ids]
 
 
