@@ -2,7 +2,8 @@
 
 Prometheus sends no status. A firing alert ends four repeats from now, and a resolved one ended in the past. With a
 clock that is five minutes slow, both end in the past. Only the repeats differ: the end of a firing alert advances with
-the clock, and that of a resolved one stays.
+the clock, and that of a resolved one stays. And the first report of a firing alert ends exactly four minutes after its
+start.
 """
 
 from collections.abc import Mapping
@@ -24,6 +25,9 @@ _DEFAULT_LIFETIME = 240.0
 _REPEATS_PER_LIFETIME = 4
 _JITTER = 15.0
 """Seconds by which the delay between an evaluation and its receipt may vary."""
+
+_PRECISION = 0.002
+"""Prometheus sends its times in milliseconds."""
 
 _CONFIRMATION = 110.0
 """Seconds for which an end that equals the time of receipt must advance. Scripts repeat a recovery that way."""
@@ -66,9 +70,12 @@ def correct_end_times(
     for key, alert in doubtful.items():
         ends = datetime.fromisoformat(alert["endsAt"]).timestamp()
         if key not in previous:
-            report = reports[key] = _judge_first_report(ends, previous.get(SOURCE_KEY), now)
+            report = reports[key] = _judge_first_report(alert, previous.get(SOURCE_KEY), now)
         elif ends == previous[key].ends[0]:
             report = previous[key]
+            if report.fires_until and len(report.ends) == 1 and now - report.steady_since > _JITTER:
+                # Its end has not advanced, so the first report was a late recovery after all.
+                report = reports[key] = msgspec.structs.replace(report, fires_until=0.0)
         else:
             report = reports[key] = _judge_repeat(ends, previous[key], now)
             if report.fires_until:
@@ -78,10 +85,12 @@ def correct_end_times(
     return reports
 
 
-def _judge_first_report(ends: float, of_source: Report | None, now: float) -> Report:
+def _judge_first_report(alert: Mapping[str, Any], of_source: Report | None, now: float) -> Report:
+    starts, ends = (datetime.fromisoformat(alert[name]).timestamp() for name in ("startsAt", "endsAt"))
     lag = now - ends
-    lags_like_firing_alerts = of_source is not None and lag > _JITTER and abs(lag - of_source.lag) <= _JITTER
-    fires_until = now + _DEFAULT_LIFETIME if lags_like_firing_alerts else 0.0
+    lags_like_firing_alerts = of_source is not None and abs(lag - of_source.lag) <= _JITTER
+    has_just_begun = abs(ends - starts - _DEFAULT_LIFETIME) <= _PRECISION
+    fires_until = now + _DEFAULT_LIFETIME if lag > _JITTER and (lags_like_firing_alerts or has_just_begun) else 0.0
     return Report(ends=(ends,), lag=lag, steady_since=now, fires_until=fires_until)
 
 

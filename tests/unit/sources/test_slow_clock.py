@@ -14,9 +14,9 @@ def direct_alert(starts, ends, name="Down"):
     return {"labels": {"alertname": name, "instance": "db1"}, "startsAt": starts_at, "endsAt": ends_at}
 
 
-def seconds_left(reports, *, at, ends, name="Down"):
+def seconds_left(reports, *, at, ends, name="Down", starts=-90_000):
     """Post an alert, and return for how long it fires. Times are seconds after ``START``."""
-    alert, now = direct_alert(START - 90_000, START + ends, name), START + at
+    alert, now = direct_alert(START + starts, START + ends, name), START + at
     reports |= slow_clock.correct_end_times(slow_clock.find_doubtful_alerts([alert], now), reports, now)
     return max(0, datetime.fromisoformat(alert["endsAt"]).timestamp() - now)
 
@@ -27,6 +27,20 @@ def test_a_slow_alert_fires_without_gaps_from_two_minutes_on_until_its_recovery(
     firing = [seconds_left(reports, at=at, ends=at - behind + 240) for at in (0, 60, 120, 120, 180)]
     resolved = [seconds_left(reports, at=at, ends=240 - behind) for at in (240, 300, 360)]
     assert (firing[2:], resolved) == ([240] * 3, [0] * 3)
+
+
+def test_the_first_alert_of_a_slow_source_fires_at_once():
+    reports = {}
+    assert [seconds_left(reports, at=at, starts=-300, ends=at - 60) for at in (0, 60)] == [240, 240]
+
+
+def test_a_late_recovery_that_looks_like_a_new_alert_ends_with_its_repeat():
+    reports = {}
+    assert [seconds_left(reports, at=at, starts=-300, ends=-60) for at in (0, 60, 120)] == [240, 0, 0]
+
+
+def test_a_punctual_recovery_after_exactly_four_minutes_is_one():
+    assert seconds_left({}, at=1, starts=-240, ends=0) == 0
 
 
 def test_later_alerts_of_a_slow_source_fire_at_once():
