@@ -87,7 +87,8 @@ def add_history(db: Store, resolved: Sequence[Alarm], entity_ids: Collection[str
     """Store the demo's resolved alarms, and backdate its hosts and services to ``since``. Raises StoreError."""
     with store_errors("storing the demo's history"):
         db[alarms.COLLECTION].insert_many(msgspec.to_builtins(resolved))
-        db[entities.COLLECTION].update_many({"_id": {"$in": list(entity_ids)}}, {"$set": {"created": since}})
+        backdated = {"$set": {"created": since, "first_event": since}}
+        db[entities.COLLECTION].update_many({"_id": {"$in": list(entity_ids)}}, backdated)
 
 
 def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]]) -> None:

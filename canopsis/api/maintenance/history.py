@@ -57,13 +57,17 @@ def history_of(call: Call, entity: Document, requested: Period, seconds: float) 
 
 
 def is_exact(history: EntityHistory, entity: Document, requested: Period) -> bool:
-    """Return whether a history covers all of the requested range in which the entity existed."""
+    """Return whether a history covers all of the requested range since the entity's first event."""
     return history.span == (_known_since(entity, history.alarms, requested), requested.stop)
 
 
 def _known_since(entity: Document, alarms: list[AlarmHistory], requested: Period) -> float:
-    """Return when the entity first existed, limited to the requested range."""
-    first: float = min([entity.get("created", requested.start), *(alarm.created for alarm in alarms)])
+    """Return when the entity's history begins, limited to the requested range.
+
+    Only an entity that existed before its first event has ``first_event``.
+    """
+    began: float = entity.get("first_event") or entity.get("created", requested.start)
+    first: float = min([began, *(alarm.created for alarm in alarms)])
     return min(max(first, requested.start), requested.stop)
 
 

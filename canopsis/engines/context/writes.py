@@ -81,5 +81,8 @@ def _upsert(facts: list[EntityFacts], stored: Document | None, now: float) -> Up
     change: Document = {"$setOnInsert": own, "$set": woken, "$inc": {"rev": 1}}
     if stored is not None and stored.get("deleted"):
         return Upsert(first.id, change | {"$set": reported | CHANGED, "$unset": dict.fromkeys(_RESET_ON_RESTORE, "")})
+    if stored is not None and stored.get("connectors") == []:
+        # It was imported or added by hand. Nothing is known about its state before now.
+        change["$set"] = woken | {"first_event": now}
     change["$addToSet"] = {name: {"$each": new_values} for name, new_values in reported.items()}
     return Upsert(first.id, change, own | reported | woken | {"rev": 1} if stored is None else None)
