@@ -13,7 +13,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.facts import INFO_NAMES, is_info_name
 from canopsis.core.matching import search
 from canopsis.core.parameters import ANY_KEY, Parameter, choice, cursor, declared_name, integer, offset_cursor, words
-from canopsis.core.references.fields import SCHEMA_KEY
+from canopsis.core.references.fields import PERSON, SCHEMA_KEY
 from canopsis.core.references.names import Names
 from canopsis.core.schedules.durations import AmbiguousDurationError
 from canopsis.errors import InputError
@@ -142,8 +142,10 @@ def _targets(kind: type[msgspec.Struct]) -> list[tuple[str, str]]:
 def _with_ids(value: str | list[str], target: str, names: Names) -> str | list[str]:
     if isinstance(value, str):
         return names.resolve(target, value)
+    ids = [item_id for text in value for _, item_id in names.find(target, text)]
+    logins = [login for text in value for login in names.find_logins(text)] if target == PERSON else []
     # Also match the text itself, because older records may have it in place of the id.
-    return list(dict.fromkeys([*value, *(item_id for text in value for _, item_id in names.find(target, text))]))
+    return list(dict.fromkeys([*value, *ids, *logins]))
 
 
 def _values(

@@ -14,6 +14,9 @@ FORMER_NAMES = "former_names"
 TEAMS_OF_HOSTS, TEAMS_OF_ALERTS, INACTIVE_CONTACTS = "teams-of-hosts", "teams-of-alerts", "inactive-contacts"
 """Lists of names that ``Names`` loads like those of a kind."""
 
+LOGINS = "logins"
+"""The list of users, whose names are their full names."""
+
 MAX_SUGGESTIONS = 3
 
 _MAX_WORDS_IN_NAME = 8
@@ -107,15 +110,20 @@ class Names:
         matches = self.find(target, text) if text else []
         return matches[0][1] if len(matches) == 1 else text
 
+    def find_logins(self, text: str) -> list[str]:
+        """Return the logins of the people with this id or name. Alarms record who acted on them by login."""
+        contacts = self.of(CONTACT)
+        of_contacts = (contacts.items[contact_id].get("user") for contact_id in contacts.find_current(text))
+        return [*filter(None, of_contacts), *self.of(LOGINS).find_current(text)]
+
     def find_in_words(self, words: Sequence[str]) -> dict[str, list[str]]:
         """Find the complete names of teams and people among words. Return their ids and logins for each such word."""
         ids_by_word: dict[str, list[str]] = {}
         for start in range(len(words)):
             for stop in range(start + 1, min(start + _MAX_WORDS_IN_NAME, len(words)) + 1):
                 name = " ".join(words[start:stop])
-                contacts = self.of(CONTACT).find_current(name)
-                logins = [self.of(CONTACT).items[contact].get("user") or contact for contact in contacts]
-                if ids := [*self.of(TEAM).find_current(name), *contacts, *logins]:
+                people = [*self.of(CONTACT).find_current(name), *self.find_logins(name)]
+                if ids := [*self.of(TEAM).find_current(name), *people]:
                     for word in words[start:stop]:
                         ids_by_word.setdefault(word, []).extend(ids)
         return ids_by_word

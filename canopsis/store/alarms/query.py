@@ -11,7 +11,7 @@ from canopsis.core import subject
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import any_of, like, name_pattern
+from canopsis.core.matching.search import all_words, any_of, like, name_pattern
 from canopsis.core.notifications.why.state_names import STATE_NAMES
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
 from canopsis.core.references.fields import BUSINESS_SERVICE, PERSON, refers_to
@@ -29,6 +29,8 @@ from canopsis.store.mongo.query import build_filter, condition_of, window
 
 SEARCHED = (*subject.ALL, "output", "alerts.output", "business_service.name")
 _PEOPLE_AND_TEAMS = ("team", "owner", "assignee.name", "ack.author")
+_HISTORY = ("steps.message", "worst_output")
+"""The earlier outputs of a resolved alarm. The live stream gets no steps, and only it gets ``worst_output``."""
 
 HANDLED_BY = ("ack", "snooze", "cancel", "maintenance", "pending_until")
 """An alarm that is not OK counts as unhandled unless one of these fields is set."""
@@ -74,7 +76,11 @@ class AlarmQuery(SubjectQuery, frozen=True):
     ] = None
     acked: Annotated[bool | None, flag("Only alarms that are, or are not, acknowledged.")] = None
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
-    acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
+    acked_by: Annotated[
+        Sequence[str],
+        texts("Only alarms that this person acknowledged; repeat it for any of several."),
+        refers_to(PERSON),
+    ] = ()
     assigned: Annotated[bool | None, flag("Only alarms that are, or are not, assigned.")] = None
     assignee: Annotated[
         Sequence[str], texts("Only alarms of this assignee; repeat it for any of several."), refers_to(PERSON)
@@ -127,24 +133,27 @@ def _pattern(query: AlarmQuery) -> Condition:
     return conditions | ({"$nor": exclusions} if exclusions else {})
 
 
-def _match_word(query: AlarmQuery, word: str) -> list[Condition]:
-    """Return the patterns that find an alarm by a whole word: its short name, its team or one of its people."""
-    short_names = [{"display_name": word.upper()}] if DISPLAY_NAME.fullmatch(word.upper()) else []
-    return [*short_names, *query.match_name(word, _PEOPLE_AND_TEAMS)]
+def _match_word(query: AlarmQuery, show: Show, word: str) -> list[Condition]:
+    """Return the other patterns that find an alarm by a word: its short name, its team, its people or its history."""
+    patterns = query.match_name(word, _PEOPLE_AND_TEAMS)
+    if DISPLAY_NAME.fullmatch(word.upper()):
+        patterns.append({"display_name": word.upper()})
+    if show != "open":
+        phrase = f'"{word}"' if " " in word else word
+        patterns.append({"open": False} | all_words(phrase, _HISTORY, literal=query.literal))
+    return patterns
 
 
 def _filter_pattern(query: AlarmQuery, show: Show) -> Condition:
     """Return the pattern for a query's filters. A resolved alarm is found by its worst state, as lists show it."""
     searched = SEARCHED if show == "open" else (*SEARCHED, "initial_output")
-    conditions = query.pattern(query.search, searched, partial(_match_word, query))
+    conditions = query.pattern(query.search, searched, partial(_match_word, query, show))
     conditions |= build_filter(status=query.status, created=window(query.since, query.until))
     conditions |= build_filter(resolved=window(query.resolved_from, None))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
         if wanted is not None:
             conditions[name] = {"$ne": None} if wanted else None
-    if query.acked_by is not None:
-        conditions["ack.author"] = name_pattern({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
     if query.business_service is not None:
         conditions["business_services"] = query.business_service
     if query.cause is not None:
@@ -158,6 +167,9 @@ def _filter_pattern(query: AlarmQuery, show: Show) -> Condition:
     for either in query.filters_or_tags:
         by_filter = [] if either.filter is None else [_filter_pattern(either.filter, show)]
         every.append({"$or": [*by_filter, build_filter(tags=either.tags)]})
+    if query.acked_by:
+        authors = [name_pattern({"acked_by": name}, literal=query.literal)["acked_by"] for name in query.acked_by]
+        every.append({"$or": [{"ack.author": author} for author in authors]})
     if query.assignee:
         every.append(any_of("assignee.name", query.assignee))
     if query.unhandled is not None:

@@ -7,6 +7,7 @@ from canopsis.core.references.fields import CONTACT, ROLE, TEAM
 from canopsis.core.references.names import (
     FORMER_NAMES,
     INACTIVE_CONTACTS,
+    LOGINS,
     TEAMS_OF_ALERTS,
     TEAMS_OF_HOSTS,
     Items,
@@ -14,6 +15,7 @@ from canopsis.core.references.names import (
 )
 from canopsis.core.role import RESERVED_ROLES
 from canopsis.store import alarms, entities, inactive_contacts, rules
+from canopsis.store.access import users
 from canopsis.store.live_rules import POLL_SECONDS, StoreAccess
 from canopsis.store.mongo.client import Store, store_errors
 
@@ -35,6 +37,9 @@ def read_items(db: Store, kind: str) -> Items:
     if kind == TEAMS_OF_ALERTS:
         return {team: {} for team in (*list_firing_teams(db), *_list_reported_teams(db))}
     with store_errors("reading names"):
+        if kind == LOGINS:
+            named_users = db[users.COLLECTION].find({"full_name": {"$gt": ""}}, ["full_name"])
+            return {user["_id"]: {"name": user["full_name"]} for user in named_users}
         stored = db[rules.COLLECTION].find({"kind": kind}, ["id", "rule.name", "rule.user", FORMER_NAMES])
         items = {item["id"]: item["rule"] | {FORMER_NAMES: item.get(FORMER_NAMES, ())} for item in stored}
     return {**items, **BUILT_IN_ITEMS.get(kind, {})}

@@ -5,10 +5,11 @@ import pytest
 from canopsis.api.http.arguments import read_object
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.entities.scope import Scope
-from canopsis.core.references.names import Names
+from canopsis.core.references.names import LOGINS, Names
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import counts as groups
+from canopsis.store.references.names import read_items
 from tests.servers.store.clockwork import Clockwork
 
 MARK = {"author": "ann", "message": "", "t": 1.0}
@@ -173,7 +174,7 @@ def test_a_resolved_alarm_is_found_and_counted_by_the_worst_state_that_its_row_s
     histories = {"critical": [1, 2, 1], "unknown": [3, 1], "warning": [1], "archived": [2, *[1, 3] * MAX_INLINE_STEPS]}
     for host, states in histories.items():
         for state in (*states, 0):
-            site.check(state, f"{host}/disk", output=f"level{state}")
+            site.check(state, f"{host}/disk", output=f"{host}{state}")
             site.wait(1)
     site.wait(3600)
     site.check(1, "open/disk")
@@ -184,7 +185,7 @@ def test_a_resolved_alarm_is_found_and_counted_by_the_worst_state_that_its_row_s
         "show:all state:warning": {"warning", "open"},
         "show:all severity:unknown": {"unknown"},
         "show:all -state:critical,warning": {"unknown"},
-        "show:resolved level3": {"unknown"},
+        "show:resolved unknown3": {"unknown"},
     }
     for text, hosts in expected.items():
         query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
@@ -203,6 +204,7 @@ SHOWN = {
     },
     "crew": {"entity_id": "resource:web2/disk", "team": "t42", "output": 'unit="a b" is\n  not running'},
     "acked": {"ack": MARK | {"author": "alee"}, "output": "running is not allowed", "tags": ["env:my lab"]},
+    "assigned": {"ack": MARK | {"author": "bchen"}, "assignee": MARK | {"name": "alee"}},
     "several": {"alerts": [{"output": "replica lags"}], "business_service": {"name": "Web shop"}},
 }
 
@@ -218,22 +220,28 @@ SHOWN = {
         ("storage crew", "crew"),
         ('"Storage Crew" running', "crew"),
         ("storage", ""),
-        ("Ann Lee", "acked"),
+        ("Ann Lee", "acked assigned"),
+        ('acked_by:"ann lee"', "acked"),
+        ('acked_by:"Bo Chen" acked_by:alee', "acked assigned"),
+        ('assignee:"Ann Lee"', "assigned"),
+        ("Bo Chen", "assigned"),
         ('"is not running"', "crew"),
         ('unit="a b"', "crew"),
         ('env:"my lab"', "acked"),
         ("replica lags", "several"),
         ("Web shop", "several"),
-        ("state:Critical acked:Yes", "acked"),
+        ("state:Critical acked:Yes", "acked assigned"),
     ],
 )
 def test_an_alarm_is_found_by_what_the_console_shows_of_it(store, text, expected):
     items = {"team": {"t42": {"name": "Storage Crew"}}, "contact": {"ann": {"name": "Ann Lee", "user": "alee"}}}
+    store.users.insert_one({"_id": "bchen", "full_name": "Bo Chen"})
+    items[LOGINS] = read_items(store, LOGINS)
     usual = {"open": True, "state": 2, "status": 1, "created": 1.0}
     stored = [
         usual | {"_id": name, "entity_id": f"component:{len(name)}{name[0]}"} | own for name, own in SHOWN.items()
     ]
     store.alarms.insert_many(stored)
     query = read_object(alarms.AlarmQuery, {"q": text}, 0.0, names=Names(items.__getitem__))
-    assert [alarm["_id"] for alarm in alarms.listing(store, query).data] == expected.split()
+    assert sorted(alarm["_id"] for alarm in alarms.listing(store, query).data) == expected.split()
     assert [alarm["_id"] for alarm in stored if alarms.compile_matcher(query)(alarm)] == expected.split()
