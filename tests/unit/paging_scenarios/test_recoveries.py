@@ -268,3 +268,54 @@ def test_an_alert_that_outlasted_a_cause_shares_its_page_with_a_later_one_of_its
         rules=(Rule("rule0", to=("alarm:team",), hours=(at("14:24:00"), at("23:00:00"))),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
     )
+
+
+def test_a_page_that_does_not_show_the_state_of_a_follower_does_not_cover_a_later_one():
+    assert_guarantee_holds(
+        Report(
+            at("10:04:51"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert4",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(at("10:07:56"), "sw2-h0", UNKNOWN),
+        Report(at("10:08:48.4"), "sw2", CRITICAL),
+        Act(at("10:09:14"), "sw2-h0/app2", "ack", on_cause=True, duration=1800, until_ok=True),
+        Report(at("10:10:41.3"), "sw2", OK),
+        Report(
+            at("10:24:40"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert3",
+            format="opsgenie",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        rules=(Rule("rule1", to=("rota:ops",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )
+
+
+def test_a_reminder_about_followers_that_outlast_their_cause_is_not_called_a_new_alarm():
+    assert_guarantee_holds(
+        Report(at("08:14:08"), "sw2-h0/sql", CRITICAL),
+        Report(at("08:14:08.5"), "sw1-h1/http", CRITICAL),
+        Report(at("08:14:17.5"), "sw2-h1/http", CRITICAL),
+        Act(at("08:21:08.598"), "sw2-h1/http", "snooze", duration=120, from_page="erin@example.org"),
+        Report(at("08:51:50.5"), "sw2-h0/sql", OK),
+        Report(at("08:53:14.3"), "sw1-h1/http", OK),
+        Report(at("08:53:51.1"), "sw2-h1/http", OK),
+        rules=(Rule("rule0", to=("alarm:team",), repeat=1800),),
+        hosts=(
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("sw2-h0", parent="sw2", team="web"),
+            Host("sw2-h1", parent="sw2", team="dba"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800),
+        ),
+        database="sw2-h0/sql",
+    )

@@ -128,7 +128,9 @@ class _PageBuilder:
         about, destination, escalation = self.about, self._destination, self._escalation
         problems = self._active or self._ended
         states = [problem.timeline.worst_state if self._is_past else problem.alert_state for problem in problems]
-        states += () if self._is_past else self._list_follower_states()
+        # A page for a wider subject, such as similar alerts, lists those in place of the alarm's followers.
+        shows_followers = not self._is_past and escalation.subject == about.history.id
+        states += self._list_follower_states() if shows_followers else ()
         thread = self._group.log.find_thread(about.history.id, destination.name)
         context = self._build_context(thread)
         entry = LogEntry(
@@ -327,9 +329,9 @@ class _PageBuilder:
             ended_alerts=tuple(text if count == 1 else f"{text} (+{count - 1})" for text, count in texts),
         )
 
-    def _was_named(self) -> bool:
-        """Whether the destination knows of the page's alarm from a page about a similar one."""
-        pages = self._group.log.pages_mentioning(self.about.alarm.entity_id)
+    def _was_covered(self) -> bool:
+        """Whether the destination knows of the page's alarm from a page about its cause, or about a similar one."""
+        pages = (cover.page for problem in self._active if problem.member is self.about for cover in problem.covers)
         return any(page.entry.destination == self._destination.name and page.is_delivered for page in pages)
 
     def _choose_words(self, context: MessageContext, thread: Sequence[LogEntry]) -> tuple[str, ...]:
@@ -339,7 +341,7 @@ class _PageBuilder:
         if context.occasion == "escalation" and context.request is None:
             return (ESCALATED,)
         knows_alarm = any(entry.kind == "page" and entry.result != "failed" for entry in thread)
-        if context.occasion == "reminder" and not knows_alarm and self._was_named():
+        if context.occasion == "reminder" and not knows_alarm and self._was_covered():
             return (REPEATED,)
         if not knows_alarm or context.request is not None or context.resumed_after in CAME_BACK_AFTER:
             return (OPENED, FLAPS) if self.about.phase.is_flapping else (OPENED,)
