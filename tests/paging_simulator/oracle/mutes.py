@@ -159,9 +159,8 @@ def find_mute(facts: Facts, problems: list[Problem], action: Action, check: Chec
         own = (problem for problem in problems if check in (problem.check, facts.checks[problem.check.entity]))
         may_end += [problem.end for problem in own if was_acted_on(problem, action)]
         if facts.observations.requests:
-            # Whoever is paged by hand can acknowledge again, and has then seen only the state of that time.
-            pressed = (other.at for other in facts.observations.page_actions if other.at > action.at)
-            may_end += map(check.next_worsening, pressed)
+            # Whoever is paged by hand can acknowledge again, which replaces this acknowledgement.
+            may_end += [other.at for other in facts.observations.page_actions if other.action == "ack"]
         if check.similar or not action.states:
             # The timeout of a rule for other alerts of the same group or alarm may apply.
             may_end += [action.at + rule.ack_timeout for rule, _ in saved_rules(facts) if rule.ack_timeout]

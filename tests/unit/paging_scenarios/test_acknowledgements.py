@@ -262,3 +262,14 @@ def test_the_snooze_of_a_cause_outlasts_the_return_of_a_followers_alert():
         rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("rota:ops",))),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
     )
+
+
+def test_an_acknowledgement_of_a_page_by_hand_replaces_the_earlier_one():
+    assert_guarantee_holds(
+        Report(at("14:54:49.4"), "sw2-h1/app0", CRITICAL, key="alert2", team="web"),
+        Act(at("14:54:58.225"), "sw2-h1/app0", "ack", on_cause=True, until_ok=True),
+        PageByHand(at("15:04:18.65"), "sw2-h1/app0", to="rota:ops"),
+        Act(at("15:10:20.998"), "sw2-h1/app0", "ack", from_page="web-chat"),
+        rules=(Rule("rule0", to=("alarm:team",), ack_timeout=300),),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+    )
