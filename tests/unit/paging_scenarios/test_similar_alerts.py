@@ -1,6 +1,18 @@
 """A group of similar alerts saves messages, and no member stands for another."""
 
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Outage, Report, Rule, Step
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    WARNING,
+    Act,
+    Host,
+    Outage,
+    Report,
+    Rule,
+    SaveRule,
+    Step,
+    Window,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 HOSTS = (Host("web1", team="web"), Host("web2", team="web"), Host("db1", team="dba"))
@@ -180,4 +192,18 @@ def test_the_first_alert_that_joins_a_new_alarm_is_named_at_once():
         ),
         rules=(Rule("rule1", to=("pager",)),),
         hosts=(Host("sw1-h1", parent="sw1"),),
+    )
+
+
+def test_alerts_that_a_silence_took_out_of_their_group_are_paged_by_themselves():
+    assert_guarantee_holds(
+        Report(at("17:38:49.2"), "sw1-h2/pod", WARNING, labels={"env": "prod"}),
+        Report(at("17:38:52.3"), "sw2-h1/pod", WARNING, labels={"env": "prod"}),
+        SaveRule(at("17:42:51.3"), Rule("rule3", to=("alarm:team",))),
+        Window(at("17:55:59"), at("18:05:33"), matchers={"env": "prod"}),
+        Report(at("17:56:59.3"), "sw1-h2/pod", CRITICAL, labels={"env": "prod"}),
+        Report(at("18:04:35.4"), "sw2-h1/pod", CRITICAL, labels={"env": "prod"}),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), states=(CRITICAL,), after=120),),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"), Host("sw2-h1", parent="sw2", team="net")),
+        groups_bursts=True,
     )

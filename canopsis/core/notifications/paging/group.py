@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import takewhile
 from math import inf
 from typing import NamedTuple
 
@@ -135,8 +134,10 @@ class Member:
     @cached_property
     def similar(self) -> str:
         """The key of its group of similar alerts. For paging, the last member that still fails remains in its group."""
-        failing = takewhile(lambda phase: phase.is_failing and not phase.cause, reversed(self.history.phases))
-        return self.phase.similar or next((phase.similar for phase in failing if phase.similar), "")
+        for phase in reversed(self.history.phases):
+            if phase.similar or phase.cause or phase.mutes or not phase.is_failing:
+                return phase.similar
+        return ""
 
     @cached_property
     def state(self) -> int:
