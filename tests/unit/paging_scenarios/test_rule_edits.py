@@ -104,3 +104,15 @@ def test_an_acknowledgement_ends_with_the_problem_of_a_rule_that_was_added_after
         hosts=(Host("sw1-h2", parent="sw1"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 14400)),
     )
+
+
+def test_a_new_rule_respects_the_earlier_cancellation_of_a_followers_cause():
+    assert_guarantee_holds(
+        Report(at("11:37:52.2"), "sw1", CRITICAL),
+        Report(at("11:38:05.3"), "sw1-h1", CRITICAL),
+        Act(at("11:39:07.633"), "sw1", "cancel", on_cause=True),
+        Act(at("11:46:49.534"), "sw1", "ack", on_cause=True, with_followers=True, duration=600),
+        SaveRule(at("11:55:54.1"), Rule("rule1", to=("alarm:team", "ops-chat"))),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )

@@ -109,7 +109,7 @@ class Recorder:
             last = known.spans[-1]
             span = self._build_span(alarm, alert, snapshot, at=last.at, previous=last, lag=last.lag)
             late |= {rule: self._saved_at.get(rule, 0.0) for rule in _list_rules(span) - _list_rules(last)}
-            known = structs.replace(known, spans=(*known.spans[:-1], span))
+            known = _replace_last_span(known, span)
             if excluded := _list_rules(last) - _list_rules(span):
                 known = _forget_rules(known, excluded)
             alerts[alert.id] = _describe(known, alarm, alert)
@@ -378,6 +378,16 @@ def _may_be_twin(alert: Alert, changed: Iterable[Alert]) -> bool:
 
 def _list_rules(span: AlertSpan) -> set[str]:
     return {rule for route in span.routes for rule in route.rules}
+
+
+def _replace_last_span(alert: AlertHistory, span: AlertSpan) -> AlertHistory:
+    """The spans before it that differ only in their mutes get its rules too, so that a problem keeps its start."""
+    *earlier, last = alert.spans
+    for index, other in reversed(list(enumerate(earlier))):
+        if structs.replace(other, at=last.at, mutes=last.mutes, lag=last.lag) != last:
+            break
+        earlier[index] = structs.replace(other, routes=span.routes)
+    return structs.replace(alert, spans=(*earlier, span))
 
 
 def _forget_rules(alert: AlertHistory, rule_ids: Set[str]) -> AlertHistory:
