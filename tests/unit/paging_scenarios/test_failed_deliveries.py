@@ -13,6 +13,7 @@ from tests.paging_simulator.scenario import (
     Restart,
     Rota,
     Rule,
+    SaveRule,
     Step,
     Window,
 )
@@ -167,4 +168,53 @@ def test_the_fallback_does_not_wait_although_another_rule_has_needed_it_for_a_si
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
+    )
+
+
+def test_a_report_that_becomes_a_page_counts_for_the_step_of_the_other_alerts():
+    assert_guarantee_holds(
+        Report(
+            at("02:45:06.5"), "sw1-h0/app0", CRITICAL, key="alert5", format="pagerduty", labels={"severity": "error"}
+        ),
+        Report(
+            at("02:46:25.6"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            replica="b",
+            team="net",
+            started=at("02:46:25.6"),
+        ),
+        Report(
+            at("02:47:14.4"), "sw1-h0/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(
+            at("02:48:49.6"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert10",
+            format="pagerduty",
+            labels={"severity": "critical"},
+        ),
+        Report(at("02:49:28.7"), "sw1-h0/app0", OK, key="alert1", format="pagerduty", labels={"severity": "critical"}),
+        rules=(Rule("rule0", to=("rota:ops",), escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",)))),),
+        hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )
+
+
+def test_a_report_that_becomes_a_page_has_the_rule_of_the_alert_that_still_fires():
+    assert_guarantee_holds(
+        SaveRule(at("03:58:29.8"), Rule("rule2", to=("rota:ops", "ops-chat"))),
+        Outage(at("16:32:22"), at("18:23:07"), "ops-chat", True),
+        Report(at("17:30:14.4"), "sw1-h1", CRITICAL),
+        Report(at("17:42:15.2"), "sw1-h1", WARNING),
+        rules=(Rule("rule0", to=("ops-chat",), states=(CRITICAL,)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 14400)),
+        fallback=("contact:boss", "ops-chat"),
     )

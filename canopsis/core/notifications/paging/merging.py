@@ -118,9 +118,12 @@ class _PageBuilder:
         if all(escalation.goal is Goal.REPORT for escalation in self._claiming):
             # A report must not read as if its alarm were over, so it becomes a page if the alarm has other problems.
             heads = {problem.cause or problem.member for problem in self._ended}
-            paging = (each for each in others if each.goal is Goal.RESPONSE and each.rule.rule.to)
+            paging = [each for each in others if each.goal is Goal.RESPONSE and each.rule.rule.to]
             problems = (problem for each in paging for problem in each.problems)
             self._active = [problem for problem in problems if (problem.cause or problem.member) in heads]
+            # It is then a page of their escalations, and counts for the steps that those have reached.
+            self._claiming[:0] = [each for each in paging if not set(each.problems).isdisjoint(self._active)]
+            self._escalation = self._claiming[0] if self._active else self._escalation
         self._is_past = not self._active
         self.about = self._choose_alarm()
 
