@@ -182,7 +182,7 @@ def _choose_goal(problem: Problem, by_alarm: Mapping[Member, Sequence[Problem]],
             problem.was_paged_by_name or group.is_due(problem.member, problem.ready_at)
         )
         return Goal.RESPONSE if is_due else None
-    if any(cover.is_counting and cover.page.is_delivered for cover in problem.covers):
+    if any(cover.is_counting and problem.was_delivered_by(cover) for cover in problem.covers):
         return None
     delivered = (cover.page.entry for cover in problem.covers if cover.page.is_delivered)
     if any(entry.destination != OWN_NOTIFIER for entry in delivered) and _lacks_team(problem, group):
@@ -236,7 +236,7 @@ def _was_muted_by_others(problem: Problem, mute: Mute, by_alarm: Mapping[Member,
         return not any((other.rule_id, other.owners) == (problem.rule_id, problem.owners) for other in of_cause)
     if mute.scope != "shared":
         return False
-    if mute.at < (problem.member.history.matched_late or {}).get(problem.rule_id, 0.0):
+    if mute.at < problem.matched_at:
         return True  # Its rule did not page for it at that time.
     of_alarm = [other for other in by_alarm[problem.member] if other.member is problem.member]
     firing = [other for other in of_alarm if other.timeline.began_at <= mute.at <= other.timeline.break_at]

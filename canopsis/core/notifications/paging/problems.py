@@ -114,6 +114,17 @@ class Problem:
         return self.timeline.latest.state
 
     @property
+    def matched_at(self) -> float:
+        """The time of the edit that made its rule match its alarm, or 0."""
+        return (self.member.history.matched_late or {}).get(self.rule_id, 0.0)
+
+    @property
+    def renewed_at(self) -> float:
+        """When its alert last began. One that starts again after the rule's hours waits for the next ones."""
+        is_after_hours = self.hours is not None and self.hours.stop <= self.timeline.renewed_at
+        return self.timeline.began_at if is_after_hours else self.timeline.renewed_at
+
+    @property
     def has_begun(self) -> bool:
         """Whether its escalation has taken a step."""
         return any(cover.claim for cover in self.covers)
@@ -127,6 +138,10 @@ class Problem:
             if mention is not None and any(entry.claims[index] is cover.claim for index in mention.claims):
                 return True
         return False
+
+    def was_delivered_by(self, cover: Cover) -> bool:
+        """A page about an earlier start of the alert does not count. One about its cause can."""
+        return cover.page.is_delivered and (bool(self.stays) or cover.page.entry.at >= self.renewed_at)
 
     @property
     def is_muted_by_cause(self) -> bool:
@@ -317,9 +332,8 @@ def _find_ready_time(problem: Problem, group: Group) -> None:
         flapping_at = next(phase.at for phase in history.phases if phase.is_flapping)
         starts = (max(failure.start, flapping_at) for failure in timeline.failures if flapping_at < failure.end)
         problem.due_at = min(problem.due_at, next(starts, NEVER))
-    edited_at = history.matched_late.get(rule.id, 0.0) if history.matched_late else 0.0
-    began_before_edit = timeline.began_at < edited_at
-    due_at = max(problem.due_at, edited_at + rule.act.after) if began_before_edit else problem.due_at
+    began_before_edit = timeline.began_at < problem.matched_at
+    due_at = max(problem.due_at, problem.matched_at + rule.act.after) if began_before_edit else problem.due_at
 
     problem.restarted_at, delayed_until = timeline.unmuted_at, 0.0
     for period in problem.mutes:
@@ -393,8 +407,6 @@ def _find_past(problem: Problem) -> tuple[int, float] | None:
 def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
     """Yield the pages that name the problem's alert."""
     entity_id, timeline = problem.member.alarm.entity_id, problem.timeline
-    # An alert that starts again after the rule's hours waits for the next ones.
-    is_renewed_after_hours = problem.hours is not None and problem.hours.stop <= timeline.renewed_at
     for page in group.log.pages_mentioning(entity_id):
         entry = page.entry
         mention = entry.mentions.get(entity_id, {}).get(problem.alert_id)
@@ -405,7 +417,6 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
         if claim is None and entry.kind == "page" and entry.at >= timeline.ends_at:
             continue  # It is about a later problem of the same alert.
         is_timely = claim is not None or entry.at >= problem.needed_at - DUPLICATE_WINDOW
-        is_same_start = entry.at >= timeline.renewed_at or is_renewed_after_hours
         is_milder = WEIGHTS[mention.state] < WEIGHTS[problem.alert_state]
         is_less_urgent = 0 < mention.urgency < timeline.latest.urgency
         yield _build_cover(
@@ -413,7 +424,7 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
             page,
             claim,
             group,
-            is_timely=is_timely and is_same_start and bool(mention.state),
+            is_timely=is_timely and entry.at >= problem.renewed_at and bool(mention.state),
             is_severe=not (is_milder or is_less_urgent),
         )
 
@@ -437,7 +448,7 @@ def _find_about(problem: Problem, stay: Stay, group: Group) -> Iterator[Cover]:
         # An alarm that outlasts its cause is paged again, but not after the rule's hours.
         is_after_hours = problem.hours is not None and problem.hours.stop <= stay.end
         is_timely &= stay is problem.stay or is_after_hours
-        is_timely &= entry.at >= problem.timeline.renewed_at - COVERS_JOINERS_FOR
+        is_timely &= entry.at >= problem.renewed_at - COVERS_JOINERS_FOR
         is_severe = WEIGHTS[entry.group_state] >= WEIGHTS[problem.alert_state]
         yield _build_cover(problem, page, claim, group, is_timely=is_timely, is_severe=is_severe)
 
@@ -455,7 +466,8 @@ def _build_cover(
     )
     is_current = is_recent and is_timely and not is_outdated
     is_counting = claim is not None and claim.counts
-    if claim is None and (not problem.timeline.is_failing or problem.mute):
+    is_for_other_rule = claim is None or entry.at < problem.matched_at
+    if is_for_other_rule and (not problem.timeline.is_failing or problem.mute):
         first_step = group.directory.audience(problem.rule.rule.to, problem.owners, group.now)
         is_counting = entry.destination in first_step.counting
     return Cover(page, claim if is_recent else None, is_current, is_severe, is_counting)
