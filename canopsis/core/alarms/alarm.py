@@ -19,7 +19,8 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """One entry in an alarm's history. ``e`` is the id of the event that caused it. A muted step notifies nobody.
 
     A step of type ``statecounter`` summarises older steps, which are stored separately. Its ``value`` is their number,
-    and its ``counts`` are their numbers by type and by state (``state0`` to ``state3``).
+    and its ``counts`` are their numbers by type and by state (``state0`` to ``state3``). Its ``message`` has their
+    first distinct outputs, for searches.
     """
 
     type: str

@@ -16,6 +16,9 @@ MAX_INLINE_STEPS = 10
 
 MAX_SEGMENT_STEPS = 100
 
+MAX_OUTPUTS_LENGTH = 2000
+"""Beyond this many characters of archived outputs, the counter step takes only the first output in each state."""
+
 _MOVES = frozenset({"stateinc", "statedec"})
 ALERT_MARK_STEPS = {"ack": "alertack", "snooze": "alertsnooze"}
 """The step types of an action that covers only one of an alarm's alerts."""
@@ -49,7 +52,7 @@ def archive_old_steps(alarm: Alarm, fresh: int, name: SegmentIdFactory) -> tuple
         return alarm, []
     old, kept = own[:cut], own[cut:]
     segments = list(_segments(alarm, old, name))
-    steps = [_add_to_counter(counter, old), *kept]
+    steps = [_add_to_counter(counter, old, _collect_outputs(alarm, counter, old)), *kept]
     return structs.replace(alarm, steps=steps, older=segments[-1].id), segments
 
 
@@ -75,7 +78,23 @@ def _segments(alarm: Alarm, old: Sequence[Step], name: SegmentIdFactory) -> Iter
         yield segment
 
 
-def _add_to_counter(counter: Step | None, old: Sequence[Step]) -> Step:
+def _collect_outputs(alarm: Alarm, counter: Step | None, old: Sequence[Step]) -> str:
+    """Return the outputs of the archived changes of state, one a line. A search does not read the archive."""
+    outputs = counter.message if counter else ""
+    seen_states = set(counter.counts) if counter else set()
+    for step in old:
+        if step.type not in _MOVES:
+            continue
+        state = f"state{step.value}"
+        is_last_output = not alarm.open and step.message == alarm.output
+        is_searchable = is_last_output or step.message == alarm.initial_output or step.message in outputs
+        if not is_searchable and (len(outputs) < MAX_OUTPUTS_LENGTH or state not in seen_states):
+            outputs += f"{step.message}\n"
+        seen_states.add(state)
+    return outputs
+
+
+def _add_to_counter(counter: Step | None, old: Sequence[Step], outputs: str = "") -> Step:
     counts = {} if counter is None else dict(counter.counts)
     for step in old:
         counts[step.type] = counts.get(step.type, 0) + 1
@@ -83,7 +102,7 @@ def _add_to_counter(counter: Step | None, old: Sequence[Step]) -> Step:
             state = f"state{step.value}"
             counts[state] = counts.get(state, 0) + 1
     value = len(old) + (0 if counter is None else counter.value)
-    return Step("statecounter", old[-1].t, SYSTEM, "", value, "", dict(sorted(counts.items())))
+    return Step("statecounter", old[-1].t, SYSTEM, outputs, value, "", dict(sorted(counts.items())))
 
 
 def restore_steps(steps: list[Step], older: Sequence[Step]) -> list[Step]:

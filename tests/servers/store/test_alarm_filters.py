@@ -186,6 +186,7 @@ def test_a_resolved_alarm_is_found_and_counted_by_the_worst_state_that_its_row_s
         "show:all severity:unknown": {"unknown"},
         "show:all -state:critical,warning": {"unknown"},
         "show:resolved unknown3": {"unknown"},
+        "show:resolved critical2": {"critical"},
     }
     for text, hosts in expected.items():
         query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
@@ -193,6 +194,27 @@ def test_a_resolved_alarm_is_found_and_counted_by_the_worst_state_that_its_row_s
         assert {alarm["component"] for alarm in rows if alarms.compile_matcher(query)(alarm)} == hosts, text
     counts = groups.listing(store, read_object(groups.GroupQuery, {"show": "all", "by": "state"}, 0.0)).data
     assert {row["value"]: row["count"] for row in counts} == {"1": 2, "2": 2, "3": 1}
+
+
+def test_a_resolved_alarm_is_found_by_the_outputs_in_its_history(store):
+    site = Clockwork(store)
+    flapping = [(1 + 2 * (number % 2), f"attempt{number} {'.' * 200}") for number in range(30)]
+    for state, output in (*flapping, (2, "disk is full"), (1, "better"), (0, "fine")):
+        site.check(state, "db1/disk", output=output)
+        site.wait(1)
+    site.wait(3600)
+    for state, output in flapping[:4]:
+        site.check(state, "still-open/disk", output=output)
+    expected = {
+        "show:resolved attempt2": ["db1"],
+        'show:all "Disk is full" db1': ["db1"],
+        "show:all attempt2": ["db1"],
+        "show:resolved -attempt2": [],
+        "attempt2": [],
+    }
+    for text, hosts in expected.items():
+        query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
+        assert [alarm["component"] for alarm in alarms.listing(store, query).data] == hosts, text
 
 
 SHOWN = {
