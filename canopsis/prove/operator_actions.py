@@ -55,7 +55,7 @@ def _changestate(alarm: Alarm, event: Fields, t: float) -> Alarm | None:
 
 
 def _snooze(alarm: Alarm, event: Fields, t: float) -> Alarm | None:
-    if alarm.snooze:
+    if alarm.snooze and event["timestamp"] <= alarm.snooze.t:
         return None
     return replace(_with_state_noted(alarm, "snooze"), snooze=Snooze(*_mark(event, t), t + event["duration"]))
 

@@ -132,9 +132,14 @@ def test_a_state_manually_set_to_ok_overrides_later_checks():
     assert (entity.alarms[0].state, entity.alarms[0].status) == (0, 0)
 
 
+def test_a_later_snooze_replaces_the_first():
+    snoozes = [event("snooze", at, author="x", output="later", duration=10 * at) for at in (2, 4, 3)]
+    assert after(check(1, 2), *snoozes).alarms[0].snooze == Snooze("x", "later", 4.0, 44.0)
+
+
 def test_an_operator_can_snooze_and_unsnooze_an_alarm():
     snooze = event("snooze", 2, author="x", output="later", duration=600.5)
-    entity = after(check(1, 2), event("unsnooze", 1.5), snooze, event("snooze", 3, duration=9.0))
+    entity = after(check(1, 2), event("unsnooze", 1.5), snooze)
     assert summarise_steps(entity)[2:] == [(0, "snooze", 602, "e2")]
     assert entity.alarms[0].snooze == Snooze("x", "later", 2.0, 602.5)
     entity = entity.take(event("unsnooze", 4))
