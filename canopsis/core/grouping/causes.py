@@ -17,6 +17,7 @@ from canopsis.core.grouping import links, similar
 from canopsis.core.grouping.follower_counts import FollowerCounts
 from canopsis.core.grouping.links import RECOVERY_GRACE, Edge
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, host_key
+from canopsis.core.grouping.rule import GroupingRule
 
 UNGROUPED = GroupMembership()
 
@@ -79,7 +80,7 @@ class CauseGraph:
         self._within = {rule.id: rule.act.within for rule in rules.rules}
         self._at_least = {rule.id: rule.rule.at_least for rule in rules.rules}
         self._rule_order = {rule.id: rule.place for rule in rules.rules}
-        self._leaving_rules = {rule.id for rule in rules.rules if not rule.rule.page_followers}
+        self._leaving_rules = {rule.id: rule.rule for rule in rules.rules if not rule.rule.page_followers}
         self._offers, self._wants, self._shares = (
             _IdIndex[GroupingKey](),
             _IdIndex[GroupingKey](),
@@ -380,6 +381,7 @@ class CauseGraph:
         head = self._find_similar_head(root)
         if head != name:
             edge, key = self._edges[name], self._get_similar_group(head).key
+            leaving_rule = self._find_leaving_rule(name, root)
             return Cause(
                 head,
                 self.nodes[head].name,
@@ -388,7 +390,8 @@ class CauseGraph:
                 edge.to,
                 similar=key,
                 root_id=root if key and root != name else "",
-                is_left_to_cause=self._is_left_to_cause(name, root),
+                is_left_to_cause=leaving_rule is not None,
+                informs_team=leaving_rule is not None and leaving_rule.inform_followers,
             )
         # An inactive alarm keeps its resolved cause, as a record of the group that it was in.
         cause_was_resolved = old is not None and old.alarm_id not in self.nodes
@@ -410,13 +413,13 @@ class CauseGraph:
             link = self._edges[min(self._similar_children[name])]
             self._similar_groups[name] = _SimilarGroup(self._get_stored_similar_key(name) or link.detail)
 
-    def _is_left_to_cause(self, name: str, root: str) -> bool:
-        """Whether a rule with ``page_followers: false`` matches an alarm, and links it or one of its causes.
+    def _find_leaving_rule(self, name: str, root: str) -> GroupingRule | None:
+        """Return the rule with ``page_followers: false`` that matches an alarm, and links it or one of its causes.
 
         A service follows its host before any rule, and must be spared too if that host is behind the rule's cause.
         """
         if not self._leaving_rules or root == name:
-            return False
+            return None
         own_keys = {key for node in self._open_nodes([name]) for key in node.wants}
         linked, visited = name, {root}
         while linked not in visited and (edge := self._edges.get(linked)):
@@ -424,9 +427,9 @@ class CauseGraph:
             if edge.by == "cause" and edge.detail in self._leaving_rules:
                 keys = (key for node in self._open_nodes([linked]) for key in node.wants if key.rule == edge.detail)
                 if linked == name or not own_keys.isdisjoint(keys):
-                    return True
+                    return self._leaving_rules[edge.detail]
             linked = edge.to
-        return False
+        return None
 
     def _find_root(self, name: str, roots: dict[str, str]) -> str:
         """Follow an alarm's chain of causes to the last alarm that explains it. ``roots`` caches the results.

@@ -64,6 +64,11 @@ class GroupingRule(Rule, kw_only=True):
         Meta(description="Turn it off to page only the team of the cause, as long as that team is reached."),
         _shown_when_by("cause"),
     ] = True
+    inform_followers: Annotated[
+        bool,
+        Meta(description="Teams that are not paged get one message by mail or chat. Turn it off to send them nothing."),
+        _shown_when_by("cause"),
+    ] = True
 
     def check(self) -> None:
         super().check()

@@ -32,6 +32,9 @@ PROBLEM_WORDS = STATE_WORDS | {FLAPS, NO_EVENTS}
 ESCALATED, REPEATED = "escalation", "reminder"
 """The change types of the messages that are sent because nobody has acknowledged."""
 
+INFORMED = "informed"
+"""The change type of the message about a cause to a team that is not paged for its followers."""
+
 TEST = "test"
 
 

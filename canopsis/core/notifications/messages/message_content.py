@@ -142,6 +142,11 @@ def describe_alarm(
     changes: Sequence[RecentChange] = (),
 ) -> MessageContent:
     """Return the body of a notification about one alarm, or about a root cause and the alarms grouped under it."""
+    if context.occasion == "alerts_ended":
+        # The times and the owners of the alarm are those of the alerts that go on.
+        content = MessageContent(reason=explain(alert, happened, context))
+        return _add_alert_list(content, [], ended=context.ended_alerts, zone=zone)
+
     lead = find_lead_alert(alert, context)
     facts = [
         *([Fact(VALUE, lead.annotations["value"])] if "value" in lead.annotations else []),

@@ -104,6 +104,8 @@ def explain(alert: Mapping[str, Any], happened: Sequence[str], context: MessageC
     """Return why the message was sent. The first message about a problem needs no explanation."""
     if context.past is not None:
         return "This problem ended before a message about it could reach you."
+    if context.occasion == "alerts_ended":
+        return "The alerts that you were paged for have ended. The alarm stays open for other alerts."
     if context.request is not None:
         return _explain_request(context.request, context)
     sentences = [_explain_occasion(alert, happened, context), *_name_earlier_recipients(context)]
@@ -157,13 +159,17 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
         case "new_followers":
             alarms = counted(context.new_followers, "related alarm")
             sentence = f"{title_of(alert)} was acknowledged, but that does not cover {alarms}."
+        case "informed":
+            names = join_names(context.late_followers, total=context.new_followers) if context.late_followers else ""
+            affected = names or counted(context.new_followers, "related alarm")
+            sentence = f"You are not paged for {affected}, because the team of {title_of(alert)} has been reached."
         case "new_alerts":
             sentence = f"Since the last message, {counted(context.new_alerts or 1, 'alert')} fired or got worse."
         case "left_group":
             cause = context.former_cause or "another alarm"
             sentence = f"This alarm is still active. It was grouped under {cause}, which no longer explains it."
         case "stayed_down":
-            sentence = f"It kept recovering, and has now stayed {STATES[alert['state']].upper()}."
+            sentence = f"The problem is back, and has now stayed {STATES[alert['state']].upper()} for five minutes."
         case occasion if occasion == "escalation" or is_escalation:
             sentence = "Escalated to you." if names_people else "Escalated to you: nobody has acknowledged."
         case occasion if occasion == "reminder" or is_reminder:

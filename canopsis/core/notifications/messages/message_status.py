@@ -68,6 +68,8 @@ def needs_attention(alert: Mapping[str, Any], happened: Sequence[str], context: 
     """Return whether a message asks its reader to act, as opposed to reporting a recovery or what somebody did."""
     if WRITE_BACK in happened or context.past is not None or message_status(alert, happened) not in ACTIVE_STATUSES:
         return False
+    if context.occasion == "informed":
+        return False
     # A cancellation also changes the status, which needs no attention by itself.
     steps = set(happened) - {"statusinc", "statusdec"}
     only_informs = context.occasion in ("update", "handover") and bool(steps) and steps <= _INFORMATIVE_STEPS

@@ -75,6 +75,9 @@ def default_subject(
     if context.past is not None:
         return _past_subject(alert, names.title, context.past)
 
+    if context.occasion == "alerts_ended":
+        return _ended_alerts_subject(alert, names, context)
+
     status = message_status(alert, happened)
     if status == "resolved":
         return _resolved_subject(alert, names.title)
@@ -87,6 +90,8 @@ def default_subject(
     is_update = context.occasion == "update" and OPENED not in happened and context.request is None
     if is_update and (actions := find_actions(alert, happened, context)):
         return f"{actions[-1].summary}: {subject}"
+    if context.occasion == "informed":
+        return f"For information: {subject}"
     if is_update and ENTER in happened:
         return f"In maintenance: {subject}"
     return subject
@@ -104,6 +109,12 @@ def _past_subject(alert: Mapping[str, Any], title: str, past: PastProblem) -> st
     group = alert.get("followers")
     related = f" ({counted(group['alarms'], 'related alarm')})" if group else ""
     return f"Was {what}: {title}{related}"
+
+
+def _ended_alerts_subject(alert: Mapping[str, Any], names: AlarmNames, context: MessageContext) -> str:
+    count = len(context.ended_alerts)
+    what = summarize_output(alert) if count == 1 else counted(count, "alert")
+    return f"Ended: {names.title}: {what} ({counted(context.remaining_alerts, 'other alert')} still firing)"
 
 
 def _resolved_subject(alert: Mapping[str, Any], title: str) -> str:

@@ -7,27 +7,27 @@ from msgspec import structs
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
-from canopsis.core.alarms.paging_history import NEVER, Happening
-from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.alarms.paging_history import NEVER, AlertHistory, Happening
+from canopsis.core.notifications.happenings import INFORMED, RESOLVED
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext, PastProblem
 from canopsis.core.notifications.paging import ladders
+from canopsis.core.notifications.paging.escalation import SUMMARY_INTERVAL
 from canopsis.core.notifications.paging.group import Group, Member
 from canopsis.core.notifications.paging.log import Claim, Kind, LogEntry, Mention
 from canopsis.core.notifications.paging.manual_pages import claim_name, list_requests
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm
 from canopsis.core.notifications.paging.problems import Problem, filter_owners
+from canopsis.core.notifications.paging.timelines import Timeline
 from canopsis.core.notifications.recipients.directory import Destination, Directory, is_ladder
-from canopsis.core.notifications.rule import BY_HAND, DEFAULT_ON, DEFAULT_RULE, CompiledRule, Mode
+from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, CompiledRule, Mode
 from canopsis.core.people.links import find_contacts_of
 from canopsis.core.status import WEIGHTS
 
 RESOLUTION_WAIT = 90.0
-"""By default, an OK is reported only if its alarm is still open after this many seconds.
+"""A rule that reports resolutions reports an OK only if its alarm is still open after this many seconds.
 
 Most alarms are resolved a minute after their recovery, and that one message is enough.
 """
-
-_DEFAULT_WORDS = frozenset(DEFAULT_ON)
 
 _TAKING_OVER = ("ack", "snooze")
 """The actions that show that somebody is handling an alarm."""
@@ -63,6 +63,7 @@ class Updater:
     ) -> None:
         self._member, self._problems, self._group = member, problems, group
         self._history, self._directory = member.history, group.directory
+        self._similar_keys = {phase.similar for phase in member.history.phases if phase.similar}
         self._pages = [page.entry for page in pages if page.entry.history == member.history.id]
         self._paged = {entry.destination for entry in self._pages}
         self._sent: set[tuple[str, str]] = set()
@@ -85,8 +86,14 @@ class Updater:
         yield from self._deliver_late_notes(entries)
         if self._member.is_open:
             yield from self._hand_over_acknowledged(entries)
+            yield from self._inform_teams_of_followers()
         for subscriber in subscribers:
-            yield from self._report_state(subscriber) if self._member.is_open else self._report_end(subscriber)
+            if not self._member.is_open:
+                yield from self._report_end(subscriber)
+            elif ended := self._list_ended_alerts(self._member, subscriber):
+                yield from self._report_ended_alerts(subscriber, ended)
+            else:
+                yield from self._report_state(subscriber)
 
     # Who gets them
 
@@ -104,6 +111,8 @@ class Updater:
             last, claims = thread[-1], _newest_claims(thread)
             has_known_rule = any(claim.rule in self._group.rules for claim in claims)
             is_off_call = last.via_rota and has_known_rule and name not in on_call
+            if thread[0].occasion == "informed" and not claims:
+                is_off_call = last.via_rota and name not in self._find_teams_of_followers(self._problems)
             has_left = is_off_call or last.contact in directory.inactive
             without_rule = tuple(claim for claim in claims if claim.rule not in self._group.rules)
             claims = (*(on_call[name][1].values() if name in on_call else ()), *without_rule) or claims
@@ -120,7 +129,7 @@ class Updater:
 
     def _is_own(self, claim: Claim) -> bool:
         """Whether a claim was for this alarm or a follower. A page about it can also be for a similar alert's team."""
-        if not any(phase.similar for phase in self._history.phases):
+        if not self._similar_keys:
             return True
         return any((problem.rule_id, problem.owners) == (claim.rule, claim.owners) for problem in self._problems)
 
@@ -236,6 +245,48 @@ class Updater:
                     context = MessageContext(occasion="handover")
                     yield from self._send(subscriber, ("ack",), context=context, rule_id=rule.id)
 
+    # Followers that are left to their cause
+
+    def _inform_teams_of_followers(self) -> Iterator[OutgoingMessage]:
+        """Send one message about a cause to those who are not paged for its followers, where it wakes nobody."""
+        spared = [
+            problem
+            for problem in self._problems
+            if problem.state == "muted" and problem.verdict.reason == "left_to_cause"
+            if problem.cause is self._member and problem.member.phase.informs_team
+        ]
+        if not spared or not self._member.state:
+            return
+        for name, (destination, problems) in self._find_teams_of_followers(spared).items():
+            if name in self._paged or self._group.log.find_thread(self._history.id, name):
+                continue
+            followers = dict.fromkeys(problem.member for problem in problems)
+            count = sum(len(follower.alarms) for follower in followers)
+            entry = self._build_entry(destination, problems[0].rule_id, "update")
+            entry.happened, entry.occasion = (INFORMED,), "informed"
+            context = MessageContext(occasion="informed", contact=destination.contact, new_followers=count)
+            related = [RelatedAlarm(follower.alarms, follower.state) for follower in followers]
+            message = OutgoingMessage(entry, context, related=related)
+            if is_ladder(name):
+                yield from message.copy_to(self._list_quiet_channels(destination.contact)[:1])
+            elif self._directory.is_quiet(name):
+                yield message
+
+    def _find_teams_of_followers(self, problems: Iterable[Problem]) -> dict[str, tuple[Destination, list[Problem]]]:
+        """Return whom the first step of their rules names for some problems, each with their own problems."""
+        recipients: dict[str, tuple[Destination, list[Problem]]] = {}
+        for problem in problems:
+            audience = self._directory.audience(problem.rule.rule.to, problem.owners, self._group.now)
+            for name, destination in audience.responsible.items():
+                recipients.setdefault(name, (destination, []))[1].append(problem)
+        return recipients
+
+    def _list_quiet_channels(self, contact_id: str) -> list[str]:
+        directory, person = self._directory, self._directory.contacts[contact_id]
+        addresses = (*(channel.to for channel in person.channels), *person.to)
+        names = (directory.destination_name(address, person) for address in addresses)
+        return [name for name in names if name is not None and directory.is_quiet(name)]
+
     # States
 
     def _report_state(self, subscriber: _Subscriber) -> Iterator[OutgoingMessage]:
@@ -267,10 +318,7 @@ class Updater:
         if not member.state:
             if any(problem.timeline.is_failing for problem in self._problems):
                 return False  # Its followers get time to recover too.
-            if member.phase.similar and RESOLVED in rule.on:
-                return False  # One resolution follows for all the similar alerts that a page has named.
-            recovered_at = max((alert.spans[-1].at for alert in member.history.alerts), default=0.0)
-            if set(rule.rule.on) == _DEFAULT_WORDS and not self._group.has_passed(recovered_at + RESOLUTION_WAIT):
+            if RESOLVED in rule.on and self._is_resolution_enough():
                 return False
             routes = (route for alert in member.history.alerts for route in alert.spans[-1].routes)
             return rule_id == BY_HAND or any(rule_id in route.rules for route in routes)
@@ -288,11 +336,15 @@ class Updater:
             return False
         return self._group.has_passed(max(problem.timeline.ends_at for problem in known))
 
+    def _is_resolution_enough(self) -> bool:
+        """Whether an OK needs no message, because its resolution comes soon, or is that of its similar alerts too."""
+        recovered_at = max((alert.spans[-1].at for alert in self._history.alerts), default=0.0)
+        return bool(self._member.phase.similar) or not self._group.has_passed(recovered_at + RESOLUTION_WAIT)
+
     # The end
 
     def _report_end(self, subscriber: _Subscriber) -> Iterator[OutgoingMessage]:
         """Send "resolved". Somebody who never got the page gets a report of the past problem instead."""
-        rules = self._list_rules(subscriber)
         name = subscriber.destination.name
         if any(entry.destination == name and RESOLVED in entry.happened for entry in self._pages):
             return
@@ -304,14 +356,73 @@ class Updater:
             state = max((timeline.worst_state for timeline in timelines), key=WEIGHTS.__getitem__, default=0)
             seconds = max((timeline.count_seconds(self._history.closed_at) for timeline in timelines), default=0.0)
             context = MessageContext(occasion="problem", past=PastProblem(state, seconds))
-            yield from self._send(subscriber, (OPENED, RESOLVED), context=context, kind="past")
-        elif any(RESOLVED in rule.on for rule in rules) or _uses_any(subscriber.thread, self._directory.repeating):
-            rule = next((rule for rule in rules if RESOLVED in rule.on), rules[0])
+            rule_id = self._list_rules(subscriber)[0].rule.id
+            yield from self._send(subscriber, (OPENED, RESOLVED), context=context, rule_id=rule_id, kind="past")
+        elif rule := self._find_resolving_rule(subscriber):
             yield from self._send(subscriber, (RESOLVED,), rule_id=rule.rule.id, kind="resolution")
+
+    def _find_resolving_rule(self, subscriber: _Subscriber) -> CompiledRule | None:
+        """Return the rule that sends a destination its resolution. One that repeats pages always needs it."""
+        if self._shares_resolution(subscriber):
+            return None
+        rules = self._list_rules(subscriber)
+        default = rules[0] if _uses_any(subscriber.thread, self._directory.repeating) else None
+        return next((rule for rule in rules if RESOLVED in rule.on), default)
+
+    def _shares_resolution(self, subscriber: _Subscriber) -> bool:
+        """Whether a later page about a similar alarm has named this one, so that one resolution can follow for both."""
+        directory, name = self._directory, subscriber.destination.name
+        # A pager or a program keeps track of each alarm that it was sent.
+        if _uses_any(subscriber.thread, directory.tracking) or _uses_any(subscriber.thread, directory.webhooks):
+            return False
+        pages = self._group.log.pages_mentioning(self._member.alarm.entity_id)
+        last = next((page for page in reversed(pages) if page.entry.destination == name), None)
+        if last is None or not last.is_delivered or last.entry.kind != "page" or last.entry.history == self._history.id:
+            return False
+        return last.entry.subject in self._similar_keys
+
+    def _list_ended_alerts(self, member: Member, subscriber: _Subscriber) -> list[AlertHistory]:
+        """Return the alerts that a destination was paged for, once the alarm fires on only for other recipients."""
+        if len(member.history.alerts) < 2 or not member.state or not member.is_open:
+            return []
+        mentions = (entry.mentions.get(member.alarm.entity_id, {}) for entry in subscriber.thread)
+        paged_ids = {alert_id for alerts in mentions for alert_id, mention in alerts.items() if mention.claims}
+        alerts = [alert for alert in member.history.alerts if alert.id in paged_ids]
+        if not alerts or any(alert.spans[-1].state for alert in alerts):
+            return []
+        own = (timeline for timeline in member.alarm.timelines if self._is_responsible(subscriber, timeline))
+        return alerts if self._group.has_passed(max((timeline.ends_at for timeline in own), default=0.0)) else []
+
+    def _is_responsible(self, subscriber: _Subscriber, timeline: Timeline) -> bool:
+        """Whether a destination has been paged for a problem's rule and team, or is one of their recipients."""
+        rule = self._group.rules.get(timeline.rule)
+        if rule is None:
+            return False
+        owners = filter_owners(timeline.owners[-1], rule.act, self._directory)
+        if any((claim.rule, claim.owners) == (rule.id, owners) for claim in subscriber.claims):
+            return True
+        addresses = [address for step in rule.act.steps for address in step.to]
+        return subscriber.destination.name in self._directory.audience(addresses, owners, self._group.now).destinations
+
+    def _report_ended_alerts(self, subscriber: _Subscriber, ended: Sequence[AlertHistory]) -> Iterator[OutgoingMessage]:
+        """Send a destination its resolution, which also closes its incident, although the alarm stays open."""
+        thread, rule = subscriber.thread, self._find_resolving_rule(subscriber)
+        was_paged_by_hand = any(entry.rule == BY_HAND for entry in thread)
+        has_received = any(entry.kind == "page" and entry.result == "delivered" for entry in thread)
+        if rule is None or was_paged_by_hand or not has_received:
+            yield from self._report_state(subscriber)
+        elif subscriber.destination.name not in self._paged and not self._is_end_postponed(subscriber):
+            service = self._member.alarm.entity_id.partition(":")[2]
+            context = MessageContext(
+                occasion="alerts_ended",
+                ended_alerts=tuple(alert.text or service for alert in ended),
+                remaining_alerts=sum(alert.count for alert in self._history.alerts if alert.spans[-1].state),
+            )
+            yield from self._send(subscriber, (RESOLVED,), context=context, rule_id=rule.rule.id, kind="resolution")
 
     def _is_end_postponed(self, subscriber: _Subscriber) -> bool:
         member, group = self._member, self._group
-        timelines = member.alarm.timelines
+        timelines = () if member.is_open else member.alarm.timelines
         # A check that keeps failing again is resolved only once it stays OK.
         recurring = (timeline for timeline in timelines if timeline.began_at < self._history.reopened_at)
         if not group.has_passed(max((timeline.ends_at for timeline in recurring), default=0.0)):
@@ -324,9 +435,37 @@ class Updater:
             for entity_id in entry.mentions.keys() - {member.alarm.entity_id}:
                 pages = [page for page in group.log.pages_mentioning(entity_id) if page.entry.destination == name]
                 is_last = not pages or pages[-1].entry.history == self._history.id
-                if is_last and entity_id in group.failing_entities:
+                is_failing = is_last and entity_id in group.failing_entities
+                if is_failing and not self._list_ended_alerts(group.open_alarms[entity_id], subscriber):
                     return True
+        return not group.has_passed(self._find_next_summary_time(subscriber)) or self._awaits_summary(subscriber)
+
+    def _awaits_summary(self, subscriber: _Subscriber) -> bool:
+        """Whether a similar alert fires that the destination has yet to learn of. Its group is not resolved then."""
+        group, name = self._group, subscriber.destination.name
+        for other in group.members if self._similar_keys else ():
+            if other is self._member or not other.state or self._similar_keys.isdisjoint(other.alarm.group_keys):
+                continue
+            pages = (page.entry for page in group.log.pages_mentioning(other.alarm.entity_id))
+            named_at = max((entry.at for entry in pages if entry.destination == name), default=0.0)
+            for timeline in other.alarm.timelines:
+                is_new = timeline.is_failing and named_at < timeline.began_at
+                if is_new and self._is_responsible(subscriber, timeline):
+                    # One that is muted gets no summary.
+                    due_at = timeline.find_due_time(group.rules[timeline.rule].act.after)
+                    if not group.has_passed(due_at + SUMMARY_INTERVAL):
+                        return True
         return False
+
+    def _find_next_summary_time(self, subscriber: _Subscriber) -> float:
+        """Return when a resolution of similar alerts may follow their last page. They often return before that."""
+        thread = subscriber.thread
+        was_ended_by_hand = any(alert.spans[-1].is_final for alert in self._history.alerts)
+        # An open incident would go on escalating in the pager's own service.
+        if not self._similar_keys or was_ended_by_hand or _uses_any(thread, self._directory.tracking):
+            return 0.0
+        pages = (entry for entry in thread if entry.kind == "page" and entry.result == "delivered")
+        return max((entry.at + SUMMARY_INTERVAL for entry in pages), default=0.0)
 
     def _is_unaware(self, subscriber: _Subscriber) -> bool:
         """Whether a destination was paged about an alarm that has since recovered, and has received nothing."""

@@ -150,6 +150,7 @@ class Directory:
         voice_receivers: The receivers that call, and so deliver nothing but pages.
         uses_ladders: Whether a contact with channels resolves to one destination, instead of to its ``to``.
         pagers: The receivers that count like people, because they reach a mailbox or a phone.
+        mailboxes: Those of them that send mail.
         logs: The receivers that only write to the log.
         unknown_kind: The receivers that may be pagers, such as a plain webhook.
         webhooks: The receivers that get the subject in its fixed form for programs.
@@ -168,6 +169,7 @@ class Directory:
     voice_receivers: Collection[str] = ()
     uses_ladders: bool = False
     pagers: Collection[str] = ()
+    mailboxes: Collection[str] = ()
     logs: Collection[str] = ()
     unknown_kind: Collection[str] = ()
     webhooks: Collection[str] = ()
@@ -205,6 +207,7 @@ class Directory:
             phone_receivers={name for name, receiver in receivers.items() if receiver.needs_phone},
             voice_receivers={name for name, receiver in receivers.items() if receiver.notifier == "twilio_voice"},
             pagers={name for name, target in receivers.items() if target.is_pager},
+            mailboxes={name for name, target in receivers.items() if target.notifier == "mail" and not target.pager},
             logs={name for name, target in receivers.items() if target.notifier == "log"},
             unknown_kind={name for name, target in receivers.items() if target.is_of_unknown_kind},
             webhooks={name for name, target in receivers.items() if target.notifier in receiver.WEBHOOK_NOTIFIERS},
@@ -288,6 +291,12 @@ class Directory:
         if text in self.phone_receivers:
             return receiver.phone_destination(text, person.id) if person is not None and person.phone else None
         return text if text in self.receivers or _parse_address(text).kind == "mail" else None
+
+    def is_quiet(self, name: str) -> bool:
+        """Whether a message to a destination neither rings a phone nor opens an incident or a ticket."""
+        if name in self.receivers:
+            return name in self.mailboxes or not (name in self.pagers or name in self.tracking)
+        return bool(account_contact_id(name)) or _parse_address(name).kind == "mail"
 
     def _resolve(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
         audience, shadows = self._follow(addresses, owners, now)

@@ -1,8 +1,12 @@
 """With `page_followers: false`, the outage of a cluster wakes only the team of the cluster."""
 
+from dataclasses import replace
+
 import pytest
 
-from tests.unit.core.notifications.paging.site import ANN, BOB, MINUTE, WEB, Site, rule
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.rules.rule import parse
+from tests.unit.core.notifications.paging.site import ANN, BOB, DIRECTORY, HOUR, MINUTE, WEB, Site, rule
 
 CLUSTER_DOWN = {
     "id": "cluster-down",
@@ -53,3 +57,46 @@ def test_a_cause_that_a_rule_drops_does_not_spare_its_followers():
     site.check("eu/ClusterDown", team="ann", tags=IN_CLUSTER)
     site.check("cart/PodDown", team="web", tags=IN_CLUSTER)
     assert paged(site, MINUTE) == {WEB}
+
+
+def break_cluster(site):
+    site.check("eu/ClusterDown", team="ann", tags=IN_CLUSTER)
+    site.check("cart/PodDown", team="web", tags=IN_CLUSTER)
+
+
+def test_the_team_of_a_follower_is_informed_once_and_learns_of_the_end(site):
+    break_cluster(site)
+    assert site.wait(MINUTE) == [f"eu/ClusterDown opened > {ANN}", f"eu/ClusterDown informed > {WEB}"]
+    assert site.last.subject.startswith("For information: CRITICAL eu ClusterDown")
+    assert "You are not paged for cart/PodDown" in site.last.text
+    assert not site.last.needs_attention
+    assert site.check("shop/PodDown", team="web", tags=IN_CLUSTER) + site.wait(HOUR) == []
+    for name in ("cart/PodDown", "shop/PodDown", "eu/ClusterDown"):
+        site.check(name, 0)
+    assert site.wait(HOUR) == [f"eu/ClusterDown resolve > {ANN} {WEB}"]
+
+
+@pytest.mark.parametrize(
+    "addresses",
+    [{"to": ["pager", "boss", "room"]}, {"to": ["room"], "channels": [{"to": "pager"}, {"to": "boss"}]}],
+    ids=["addresses", "a ladder"],
+)
+def test_informing_a_team_rings_no_phone_and_opens_no_ticket(site, addresses):
+    contacts = {**DIRECTORY.contacts, "web": parse(Contact, {"id": "web"} | addresses)}
+    site.edit_directory(contacts=contacts, pagers={"pager"}, tracking={"boss"})
+    break_cluster(site)
+    assert site.wait(HOUR)[1:] == ["eu/ClusterDown informed > room"]
+
+
+def test_a_rule_can_leave_the_teams_of_the_followers_uninformed():
+    site = Site(rule(to=["alarm:team"]), grouping=[CLUSTER_DOWN | {"inform_followers": False}])
+    break_cluster(site)
+    assert site.wait(HOUR) == [f"eu/ClusterDown opened > {ANN}"]
+
+
+def test_a_follower_is_not_paged_while_the_page_about_its_cause_waits_for_grouping(site):
+    site.check("cart/PodDown", team="web", tags=IN_CLUSTER)
+    site.wait(3)
+    site.check("eu/ClusterDown", team="ann", tags=IN_CLUSTER)
+    site.holds = replace(site.holds, grouped_until=site.now + 4)
+    assert paged(site, MINUTE) == {ANN}

@@ -32,7 +32,7 @@ def test_an_acknowledged_alarm_can_be_paged_by_hand_and_its_recipient_learns_of_
     site = site_with_alarm()
     site.act("ack")
     assert site.act("page", recipients="pager") + site.wait(10 * MINUTE) == ["a opened > pager"]
-    assert site.end() == ["a statedec > pager", "a resolve > pager"]
+    assert site.end() == ["a resolve > pager"]
 
 
 @pytest.mark.parametrize(("to", "destination"), [("room", "room"), ("rota:ops/3", "boss")])

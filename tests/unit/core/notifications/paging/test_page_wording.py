@@ -93,7 +93,7 @@ def test_a_flapping_alarm_is_paged_once_more_when_it_stays_down():
     sent = [line for state in (2, 0, 2, 0, 2, 0, 2) for line in site.check(state=state) + site.wait(20)]
     assert sent == ["a opened flapping > pager"]
     assert site.wait(30 * MINUTE) == ["a reminder > pager"]
-    assert reason(site) == "It kept recovering, and has now stayed CRITICAL."
+    assert reason(site) == "The problem is back, and has now stayed CRITICAL for five minutes."
 
 
 def test_a_follower_that_joins_after_the_acknowledgement_is_paged_and_escalates():

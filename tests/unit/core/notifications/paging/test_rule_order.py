@@ -178,3 +178,41 @@ def test_a_rule_that_could_lose_the_alerts_that_it_takes_is_rejected(document, f
     (error,) = build_rule_set(KIND, [document], {}).refused
     assert error.field == field
     assert words in str(error)
+
+
+DROP_TWINS = DROP_LAB | {"pattern": {"has_critical_twin": True}}
+
+
+def report_volume(site, severity, *, is_firing=True, volume="data"):
+    labels = {"alertname": "VolumeFull", "volume": volume, "severity": severity}
+    state = {"warning": 1, "critical": 2}[severity] if is_firing else 0
+    site.fire(f"{volume} {severity}", state, alert_labels=labels, tags=[f"severity:{severity}"])
+
+
+def build_twin_site(**options):
+    return Site(DROP_TWINS, rule(), rule("warnings", pattern={"state": 1}, to=["room"]), **options)
+
+
+@pytest.mark.parametrize("severities", [("warning", "critical"), ("critical", "warning")])
+def test_a_rule_can_drop_a_warning_for_as_long_as_its_critical_twin_fires(severities):
+    site = build_twin_site()
+    for severity in severities:
+        report_volume(site, severity)
+    assert paged(site, HOUR) == ["pager"]
+    report_volume(site, "critical", is_firing=False)
+    assert paged(site) == ["room"]
+
+
+def test_a_critical_alert_with_other_labels_is_no_twin():
+    site = build_twin_site()
+    report_volume(site, "critical", volume="logs")
+    report_volume(site, "warning")
+    assert paged(site) == ["pager", "room"]
+
+
+def test_a_critical_alert_in_maintenance_is_no_twin():
+    times = {"start": "2030-01-07T08:00:00Z", "stop": "2030-01-07T10:00:00Z"}
+    site = build_twin_site(windows=[{"id": "work", "pattern": {"tags": "severity:critical"}} | times])
+    report_volume(site, "critical")
+    report_volume(site, "warning")
+    assert paged(site) == ["room"]

@@ -1,5 +1,7 @@
 """With the rules of a new site, a group of alerts is one page, as it is in Alertmanager."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.unit.core.grouping.test_similar import DEFAULTS
@@ -73,3 +75,51 @@ def test_another_head_adds_nothing_to_the_history_of_the_members(site):
     report(site, PODS[0], 0)
     assert site.alarms[PODS[0]].cause is not None
     assert {name: site.alarms[name].steps for name in PODS[1:4]} == before
+
+
+def report_all(site: Site, names, state=2, *, then_wait) -> list[str]:
+    """Return what each message in that time reports."""
+    first = len(site.messages)
+    for name in names:
+        report(site, name, state)
+    site.wait(then_wait)
+    return [entry.kind for entry, _ in site.messages[first:]]
+
+
+def test_a_group_that_returns_soon_after_its_page_is_not_reported_as_resolved(site):
+    assert report_all(site, PODS[:3], then_wait=MINUTE) == ["page"]
+    assert report_all(site, PODS[:3], 0, then_wait=2 * MINUTE) == []
+    assert report_all(site, PODS[:3], then_wait=4 * MINUTE) == []
+
+
+@pytest.mark.parametrize(("tracking", "minutes"), [((), 5), (("pager",), 2)], ids=["a chat", "an incident"])
+def test_a_resolution_follows_five_minutes_after_the_page_unless_it_closes_an_incident(site, tracking, minutes):
+    site.edit_directory(tracking=tracking)
+    report_all(site, PODS[:3], then_wait=MINUTE)
+    assert report_all(site, PODS[:3], 0, then_wait=10 * MINUTE) == ["resolution"]
+    [(page, _), (resolution, _)] = site.messages
+    assert round((resolution.at - page.at) / MINUTE) == minutes
+
+
+@pytest.mark.parametrize(("tracking", "count"), [((), 1), (("pager",), 2)], ids=["a chat", "an incident for each"])
+def test_a_page_and_its_summary_share_one_resolution(site, tracking, count):
+    site.edit_directory(tracking=tracking)
+    pages = report_all(site, PODS[:2], then_wait=MINUTE) + report_all(site, PODS[2:4], then_wait=10 * MINUTE)
+    assert pages == ["page"] * 2
+    assert report_all(site, PODS[:4], 0, then_wait=60 * MINUTE) == ["resolution"] * count
+
+
+def test_a_group_is_not_reported_as_resolved_while_a_member_waits_for_its_summary(site):
+    site.edit_directory(tracking=("pager",))
+    report_all(site, PODS[:2], then_wait=MINUTE)
+    report_all(site, PODS[2:4], then_wait=10)
+    assert report_all(site, PODS[:2], 0, then_wait=10 * MINUTE) == ["page", "resolution"]
+
+
+def test_a_group_that_returns_waits_for_grouping_and_shares_one_page(site):
+    report_all(site, PODS[:3], then_wait=10 * MINUTE)
+    assert report_all(site, PODS[:3], 0, then_wait=2 * MINUTE) == ["resolution"]
+    site.holds = replace(site.holds, grouped_until=site.now)
+    assert report_all(site, PODS[:3], then_wait=10) == []
+    site.holds = replace(site.holds, grouped_until=None)
+    assert report_all(site, [], then_wait=MINUTE) == ["page"]

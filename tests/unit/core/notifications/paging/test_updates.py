@@ -1,5 +1,7 @@
 """Who learns of an action on an alarm, of another state, and of its end."""
 
+import pytest
+
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
 from canopsis.core.notifications.messages.message_reasons import explain
 from canopsis.core.on_call.contact import Contact
@@ -150,3 +152,56 @@ def test_acknowledging_one_alert_is_not_logged_or_reported_as_a_comment():
     assert [(step.type, step.message) for step in site.alarm.steps[-1:]] == [("alertack", "disk (on it)")]
     message = site.last
     assert explain(message.alert, message.happened, message.context) == 'ann acknowledged one alert: "disk (on it)"'
+
+
+@pytest.mark.parametrize(
+    ("on", "expected"),
+    [(["opened", "statedec", "ack", "resolve"], "a resolve > pager"), (["opened", "statedec"], "a statedec > pager")],
+)
+def test_a_recovery_is_one_message(on, expected):
+    site = Site(rule(on=on, pattern={"component": "a"}))
+    site.check()
+    site.wait(MINUTE)
+    assert site.end() + site.wait(HOUR) == [expected]
+
+
+@pytest.fixture
+def shared_alarm():
+    """A site with one alarm, whose two alerts have paged a team each."""
+    site = Site(rule(to=["alarm:team"]))
+    site.fire("orders", team="ann")
+    site.fire("mail", team="web")
+    site.wait(MINUTE)
+    return site
+
+
+def test_a_team_learns_that_its_alert_has_ended_while_that_of_another_team_fires_on(shared_alarm):
+    site = shared_alarm
+    assert site.fire("orders", 0, team="ann") + site.wait(10 * MINUTE) == [f"a resolve > {ANN}"]
+    assert site.last.subject == "Ended: a: orders (1 other alert still firing)"
+    assert (site.last.is_end, site.last.needs_attention, "mail" in site.last.text) == (True, False, False)
+    assert site.fire("mail", 0, team="web") + site.wait(HOUR) == [f"a resolve > {WEB}"]
+
+
+def test_a_team_learns_at_once_that_somebody_has_resolved_its_alert(shared_alarm):
+    assert shared_alarm.act("resolve", alert_fingerprint="orders") == [f"a resolve > {ANN}"]
+
+
+def test_a_short_break_of_one_alert_is_not_reported_as_its_end(shared_alarm):
+    site = shared_alarm
+    site.fire("orders", 0, team="ann")
+    assert site.wait(2 * MINUTE) + site.fire("orders", team="ann") + site.wait(HOUR) == []
+
+
+def test_an_alert_that_returns_after_its_end_pages_again(shared_alarm):
+    site = shared_alarm
+    site.fire("orders", 0, team="ann")
+    site.wait(10 * MINUTE)
+    assert site.fire("orders", team="ann") + site.wait(MINUTE) == [f"a opened > {ANN}"]
+
+
+def test_a_team_gets_no_resolution_while_another_of_its_alerts_fires(shared_alarm):
+    site = shared_alarm
+    site.fire("invoices", team="ann")
+    site.wait(MINUTE)
+    assert site.fire("orders", 0, team="ann") + site.wait(HOUR) == []
