@@ -33,8 +33,17 @@ CAUSE_RULE = {
     "pattern": {"alert_labels": {"$ne": "alertname=ClusterDown"}},
     "same": ["tags.cluster"],
     "page_followers": False,
+    "inform_followers": False,
 }
-"""The first inhibition rule. The second has no translation, and the default rules of a new site equal ``GROUP_BY``."""
+"""The first inhibition rule. The default grouping rules of a new site equal ``GROUP_BY``."""
+
+TWIN_RULE = {
+    "pattern": {"has_critical_twin": True, "alert_labels": "alertname=VolumeFillingUp"},
+    "priority": 1,
+    "nobody": True,
+    "final": True,
+}
+"""The second inhibition rule."""
 
 NOBODY = "nobody"
 OTHERWISE = "chat-ops"
@@ -119,6 +128,7 @@ def site_configuration(inbox_url, forwarder_port):
         action = {"nobody": True} if route.receiver == NOBODY else timing | {"to": [_address_of(route.receiver)]}
         yield f"notification-rules/route{position}", rule | action
     yield "notification-rules/rest", timing | {"otherwise": True, "to": [OTHERWISE]}
+    yield "notification-rules/inhibited-warnings", TWIN_RULE
     yield "grouping-rules/cluster-down", CAUSE_RULE
     for sender in SENDERS:
         if not sender.is_direct:

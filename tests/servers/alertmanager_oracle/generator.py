@@ -201,9 +201,8 @@ def cluster_goes_down(targets, start, rng):
 
 
 def critical_inhibits_warning(targets, start, _rng):
-    """Fire both severities of one rule. They share an alarm, so neither is the cause of the other."""
+    """Fire both severities of one rule."""
     for target in targets:
-        target.episode.has_rejected_cause = True
         target.labels = {"alertname": "VolumeFillingUp", "instance": target.name, "team": target.labels["team"]}
         target.fire(start, severity="critical")
         target.fire(start, severity="warning")

@@ -16,10 +16,10 @@ FIRING_TOKEN = re.compile(rf"^firing ({TOKEN.pattern})", re.MULTILINE)
 UNNAMED_ALERTS = re.compile(r"(\d+) more (?:alert|\()")
 UNNAMED_ALARMS = re.compile(r"and (\d+) more$", re.MULTILINE)
 
-RECOVERY = re.compile(r"##### \S+ (Resolved|OK)\b")
+RECOVERY = re.compile(r"##### \S+ (Resolved|Ended|OK)\b")
 LATER_PAGE = re.compile(
     r"Since the last message|It got worse|It improved|The problem is back|maintenance window has ended"
-    r"|was acknowledged, but|This problem ended before"
+    r"|acknowledgement has ended|was acknowledged, but|This problem ended before"
 )
 """The explanations of what the paging guarantee allows after a first page. Any other page counts as a first one."""
 
