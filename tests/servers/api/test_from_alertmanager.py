@@ -120,6 +120,13 @@ def test_the_cause_rule_inhibits_the_alerts_of_its_site(place, failing, notified
     assert list_notified(site, 15 * MINUTE) == notified
 
 
+def test_a_critical_alert_inhibits_its_warning():
+    site = build_site(SITE_YML)
+    for severity in ("warning", "critical"):
+        fire(site, alertname="DiskFull", severity=severity, instance="db1:9100")
+    assert list_notified(site, 15 * MINUTE) == {"ops-pager"}
+
+
 def test_the_grouping_example_sends_one_page_for_a_namespace():
     site = build_site(f"{SITE_YML}---\n{GROUPING_YML}")
     for name, namespace in [("SlowCart", "cart"), ("CartErrors", "cart"), ("SlowSearch", "search")]:

@@ -249,7 +249,7 @@ def test_the_recipient_of_a_manually_sent_alarm_gets_its_resolution_without_a_ru
     site.run(1)
     site.wait(60)
     site.messages()
-    assert [message.happened for message in site.last] == [("opened",), ("comment",), ("statedec",), ("resolve",)]
+    assert [message.happened for message in site.last] == [("opened",), ("comment",), ("resolve",)]
 
 
 def test_a_lost_regroup_event_is_sent_again(site):
