@@ -17,6 +17,9 @@ MAX_PLACE = 50
 
 MAX_BRIEF_PLACE = 40
 
+MAX_GROUP_PLACE = 36
+"""The limit if a long summary also has to leave room for the number of similar alerts."""
+
 _MAX_LONG_PLACE = 70
 """A place that has no more parts to leave out, such as a URL, is cut to this length."""
 
@@ -27,7 +30,7 @@ _OBJECT_LABELS = ("persistentvolumeclaim", "deployment", "statefulset", "daemons
 
 _IGNORED_LABELS = REPLICA_LABELS.union(
     ("alertname", "severity", "instance", "job", "service", "container", "endpoint", "prometheus", "grafana_folder"),
-    ("condition", "status", "phase", "reason", "fstype"),
+    ("condition", "status", "phase", "reason", "state", "type", "fstype", "datid"),
     _SCOPE_LABELS,
 )
 

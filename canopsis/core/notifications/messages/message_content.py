@@ -186,8 +186,14 @@ def describe_alarm(
 
 
 def _describe_follower(follower: Mapping[str, Any], alert: Mapping[str, Any], lead: LeadAlert) -> str:
-    is_same_alert = lead.name and follower.get("resource") == alert.get("resource")
-    return f"{STATES[follower['state']].upper()} {follower['component'] if is_same_alert else title_of(follower)}"
+    """Name a related alarm. If it has the same alert as the message's own, name only what sets it apart."""
+    state, host, resource = STATES[follower["state"]].upper(), follower["component"], follower.get("resource") or ""
+    parts = resource.split("/")
+    if not lead.name or parts[0] != lead.name:
+        return f"{state} {title_of(follower)}"
+    own_parts = "" if resource == alert.get("resource") else "/".join(p for p in parts if p not in lead.labels.values())
+    own_host = "" if own_parts and host == alert["component"] else host
+    return " ".join(filter(None, (state, own_host, own_parts)))
 
 
 def _add_alert_facts(

@@ -7,6 +7,7 @@ from canopsis.core.alarms.muting import ENTER, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, RESOLVED, TEST
 from canopsis.core.notifications.messages.alert_wording import (
     MAX_BRIEF_PLACE,
+    MAX_GROUP_PLACE,
     MAX_PLACE,
     describe_place,
     find_host,
@@ -20,6 +21,8 @@ from canopsis.core.notifications.messages.wording import counted, format_duratio
 from canopsis.core.status import STATES
 
 MAX_SUBJECT_OUTPUT = 120
+
+_MAX_SHORT_SUMMARY = 32
 
 _MIN_CUT_NAME_BYTES = 76
 """The formats of PagerDuty and Opsgenie name a service after the alert's text, which they cut to about this length."""
@@ -54,7 +57,7 @@ def name_alarm(alert: Mapping[str, Any], context: MessageContext, *, is_brief: b
     lead = find_lead_alert(alert, context)
     if lead.name:
         name = one_line(lead.name, MAX_SUBJECT_OUTPUT)
-        place = describe_place(alert, lead.labels, MAX_BRIEF_PLACE if is_brief else MAX_PLACE)
+        place = describe_place(alert, lead.labels, _choose_place_limit(alert, is_brief=is_brief))
         return AlarmNames(f"{name} on {place}" if place else name, place, name)
 
     host, service = find_host(alert), alert.get("resource") or ""
@@ -62,6 +65,12 @@ def name_alarm(alert: Mapping[str, Any], context: MessageContext, *, is_brief: b
     output = " ".join((alert.get("output") or "").split())
     is_cut_output = len(service.encode()) >= _MIN_CUT_NAME_BYTES and output.startswith(service)
     return AlarmNames(title, host if service and (service == output or is_cut_output) else title)
+
+
+def _choose_place_limit(alert: Mapping[str, Any], *, is_brief: bool) -> int:
+    if count_active_followers(alert) and len(summarize_output(alert)) > _MAX_SHORT_SUMMARY:
+        return MAX_GROUP_PLACE
+    return MAX_BRIEF_PLACE if is_brief else MAX_PLACE
 
 
 def default_subject(

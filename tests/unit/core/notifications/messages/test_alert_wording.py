@@ -49,6 +49,11 @@ def render(change, happened="opened", *, snapshot=None, **templates):
         (STATE_METRICS | {"deployment": "cart"}, "cart in shop, prod"),
         ({"instance": "n1:9100", "pod": "node-exporter-x", "namespace": "monitoring", "device": "md0"}, "n1 md0"),
         ({"instance": "https://shop.example.org/health"}, "https://shop.example.org/health"),
+        (
+            {"instance": "web1:9100", "name": "nginx.service", "state": "failed", "type": "forking"},
+            "web1 nginx.service",
+        ),
+        ({"instance": "db1:9187", "datid": "16384", "datname": "orders"}, "db1 orders"),
         ({"cluster": "prod"}, "prod"),
     ],
 )
@@ -69,6 +74,28 @@ def test_a_later_page_and_a_group_still_begin_with_what_and_where():
     assert message.subject[:100].startswith("CRITICAL db1 /var/lib/postgresql in prod-eu (+29 related): The volume has")
     assert ("less than 3% space left" in message.subject[:100], "(escalated)" in message.subject) == (True, True)
     assert message.content.items == ("CRITICAL db2",)
+
+
+def test_a_long_place_leaves_room_for_the_summary_of_a_group():
+    group = {"alarms": 29, "hosts": 29, "burning": 29, "state": 2, "by": "field", "detail": ""}
+    change = report(DISK | {"instance": "ip-10-0-12-30:9100"}, FULL)
+    assert "less than 3% space left" in render(change, snapshot={"followers": group}).subject[:100]
+
+
+@pytest.mark.parametrize(
+    ("own", "other", "expected"),
+    [
+        (STATE_METRICS | {"deployment": "cart"}, {"deployment": "search"}, "CRITICAL search"),
+        (STATE_METRICS | {"deployment": "cart"}, {"deployment": "web", "namespace": "blog"}, "CRITICAL blog web"),
+        ({"instance": "db1", "cluster": "prod", "mountpoint": "/var"}, {"mountpoint": "/var/log"}, "CRITICAL /var/log"),
+    ],
+)
+def test_a_similar_alert_is_listed_by_what_sets_it_apart(own, other, expected):
+    own = own | {"alertname": "Broken"}
+    similar = report(own | other).alarm
+    group = {"alarms": 1, "hosts": 0, "burning": 1, "state": 2, "by": "field", "detail": ""}
+    behind = [{"component": similar.component, "resource": similar.resource, "state": 2}]
+    assert render(report(own), snapshot={"followers": group, "behind": behind}).content.items == (expected,)
 
 
 def test_a_resolution_names_the_alert_and_its_place():
