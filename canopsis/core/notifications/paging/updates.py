@@ -103,7 +103,8 @@ class Updater:
         if not threads:
             return []
         directory, subscribers = self._directory, {}
-        ends, closed_at = [entry for entry in entries if RESOLVED in entry.happened], self._history.closed_at or NEVER
+        ends = [entry for entry in entries if RESOLVED in entry.happened and entry.occasion != "alerts_ended"]
+        closed_at = self._history.closed_at or NEVER
         resolved_at = max((entry.at for entry in ends if entry.at < closed_at), default=0.0)
         on_call = self._find_on_call(claim for entry in entries if entry.at > resolved_at for claim in entry.claims)
         told_of_end = {entry.destination for entry in ends if entry.at >= closed_at}
@@ -119,10 +120,13 @@ class Updater:
             if not has_left or _uses_any(thread, directory.tracking):
                 destination = Destination(name, name, last.contact, last.via_rota)
                 subscribers[name] = _Subscriber(destination, thread, last, claims)
+        last_entries = {(claim.rule, claim.owners): entry for entry in entries for claim in entry.claims}
+        finished = {escalation for escalation, entry in last_entries.items() if entry.occasion == "alerts_ended"}
         for name, (destination, by_rule) in on_call.items():
             # An update would open an incident in a pager that has not been paged.
             is_informed = name in self._paged or name in told_of_end
-            is_concerned = destination.via_rota and any(map(self._is_own, by_rule.values()))
+            running = (claim for claim in by_rule.values() if (claim.rule, claim.owners) not in finished)
+            is_concerned = destination.via_rota and any(map(self._is_own, running))
             if is_concerned and name not in directory.tracking and not is_informed:
                 subscribers.setdefault(name, _Subscriber(destination, (), entries[-1], tuple(by_rule.values())))
         return list(subscribers.values())

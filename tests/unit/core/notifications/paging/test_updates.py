@@ -205,3 +205,14 @@ def test_a_team_gets_no_resolution_while_another_of_its_alerts_fires(shared_alar
     site.fire("invoices", team="ann")
     site.wait(MINUTE)
     assert site.fire("orders", 0, team="ann") + site.wait(HOUR) == []
+
+
+@pytest.mark.parametrize(("first", "second"), [("dba", "web"), ("web", "dba")])
+def test_the_end_of_one_teams_alert_neither_repeats_nor_drops_the_resolution_of_whoever_is_on_call(first, second):
+    site = Site(rule(to=["alarm:team"]), contacts={**DIRECTORY.contacts, "dba": Contact(id="dba", to=["rota:ops"])})
+    resolutions = {"dba": [f"a resolve > {ANN}"], "web": [f"a resolve > {WEB}"]}
+    for team in (first, second):
+        site.fire(team, team=team)
+    site.wait(MINUTE)
+    for team in (first, second):
+        assert site.fire(team, 0, team=team) + site.wait(HOUR) == resolutions[team]
