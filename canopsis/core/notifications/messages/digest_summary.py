@@ -11,6 +11,7 @@ import msgspec
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alerts import read_alerts
 from canopsis.core.notifications.messages.ack_links import ListedAlarm
+from canopsis.core.notifications.messages.alert_wording import find_lead_alert
 from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.core.notifications.messages.message_alerts import (
     MAX_ALERT_TEXT,
@@ -18,7 +19,7 @@ from canopsis.core.notifications.messages.message_alerts import (
     count_alerts,
     rank_alerts,
 )
-from canopsis.core.notifications.messages.message_content import MessageContent
+from canopsis.core.notifications.messages.message_content import MessageContent, name_follower
 from canopsis.core.notifications.messages.message_status import (
     ACTIVE_STATUSES,
     STATUSES,
@@ -34,6 +35,7 @@ MIN_GROUP_SIZE = 4
 
 MAX_HEADLINE = 140
 MAX_LINE = 200
+MAX_RELATED_NAME = 60
 
 _NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
@@ -54,6 +56,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         is_past: Whether it reports a problem that ended before anybody was notified.
         alert_count: How many alerts the message reports. 0 for plain checks.
         alert_texts: The texts of the first few.
+        related: For a past problem, the names of the first alarms that its message is also about.
         contact: The contact that the message is for, if any.
         listed: What the acknowledgement link needs. Older releases did not store it.
     """
@@ -70,6 +73,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     is_past: bool = False
     alert_count: int = 0
     alert_texts: tuple[str, ...] = ()
+    related: tuple[str, ...] = ()
     contact: str = ""
     listed: ListedAlarm | None = None
 
@@ -94,6 +98,8 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
     is_business_service = bool(alert.get("business_service"))
     firing = rank_alerts(alert, context)
     texts = [*(named.output for named in firing[:MAX_NAMED_ALERTS]), *context.ended_alerts[:MAX_NAMED_ALERTS]]
+    followers = alert.get("behind", ())[:MAX_LISTED] if context.past is not None else ()
+    related = (name_follower(follower, alert, find_lead_alert(alert, context)) for follower in followers)
     return DigestAlarm(
         status=status,
         webhook_status="" if label_for_programs == status else label_for_programs,
@@ -107,6 +113,7 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
         is_past=context.past is not None,
         alert_count=count_alerts(firing) + len(context.ended_alerts),
         alert_texts=tuple(one_line(text, MAX_ALERT_TEXT) for text in texts),
+        related=tuple(one_line(name, MAX_RELATED_NAME) for name in related),
         contact=context.contact,
         listed=ListedAlarm(alert["alarm_id"], hash_problem(alert), float(alert.get("timestamp", 0))),
     )
@@ -165,9 +172,15 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
     return MessageContent(
         reason="You are now on call. Acknowledge the alarms that you take." if has_handover else "",
         list_title=f"{counted(total, 'alarm')}{with_alerts}:",
-        items=tuple(one_line(line.text, MAX_LINE) + _name_past_alerts(line.alarms[0]) for line in listed),
+        items=tuple(map(_describe_line, listed)),
         list_footer=f"Not listed: {_count_statuses(omitted)}" if omitted else "",
     )
+
+
+def _describe_line(line: _Line) -> str:
+    alarm = line.alarms[0]
+    related = f". Related: {', '.join(alarm.related)}" if alarm.related else ""
+    return one_line(line.text, MAX_LINE) + _name_past_alerts(alarm) + related
 
 
 def _name_past_alerts(alarm: DigestAlarm) -> str:

@@ -174,7 +174,9 @@ def describe_alarm(
         runbook=find_runbook(alert, lead.annotations) if is_active else "",
         dashboard=find_dashboard(lead.annotations),
         list_title=_followers_title(alert) if followers else "",
-        items=tuple(_describe_follower(follower, alert, lead) for follower in followers),
+        items=tuple(
+            f"{STATES[follower['state']].upper()} {name_follower(follower, alert, lead)}" for follower in followers
+        ),
         list_footer=f"and {unlisted} more" if unlisted > 0 else "",
     )
     firing = rank_alerts(alert, context) if is_active else []
@@ -185,15 +187,15 @@ def describe_alarm(
     return content
 
 
-def _describe_follower(follower: Mapping[str, Any], alert: Mapping[str, Any], lead: LeadAlert) -> str:
+def name_follower(follower: Mapping[str, Any], alert: Mapping[str, Any], lead: LeadAlert) -> str:
     """Name a related alarm. If it has the same alert as the message's own, name only what sets it apart."""
-    state, host, resource = STATES[follower["state"]].upper(), follower["component"], follower.get("resource") or ""
+    host, resource = follower["component"], follower.get("resource") or ""
     parts = resource.split("/")
     if not lead.name or parts[0] != lead.name:
-        return f"{state} {title_of(follower)}"
+        return title_of(follower)
     own_parts = "" if resource == alert.get("resource") else "/".join(p for p in parts if p not in lead.labels.values())
     own_host = "" if own_parts and host == alert["component"] else host
-    return " ".join(filter(None, (state, own_host, own_parts)))
+    return " ".join(filter(None, (own_host, own_parts)))
 
 
 def _add_alert_facts(

@@ -115,6 +115,14 @@ def test_a_digest_of_past_problems_does_not_read_as_a_current_outage():
     assert digest.subject == "2 problems ended before anybody was notified"
 
 
+def test_a_digest_names_the_related_alarms_of_a_past_problem():
+    context = msgspec.to_builtins(MessageContext(occasion="problem", past=PastProblem(2, 1200)))
+    group = {"alarms": 2, "hosts": 2, "burning": 0, "state": 0, "by": "field", "detail": ""}
+    behind = [{"component": host, "resource": "disk", "state": 0} for host in "bc"]
+    past = alarm("a", "disk", "opened", "resolve", state=0, context=context, followers=group, behind=behind)
+    assert build_digest([past, alarm("d", "load", "opened")]).details[-1].endswith(". Related: b disk, c disk")
+
+
 def test_digest_lists_its_messages_and_is_not_a_resolution_or_a_test():
     lines = (DigestItem("n1", "a", "a is down", ("opened",)), DigestItem("n2", "b", "b is over", ("resolve",)))
     digest = Message("d", "", ("resolve", "test"), "2 messages", None, {}, folded=lines)
