@@ -142,11 +142,10 @@ def _build_events(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> Ite
         fields["duration"] = choice.duration
     if _is_with_cause(grant, alarm):
         fields[WITH_CAUSE] = True
-    target = grant.targets[alarm.id]
-    is_whole = target.alert_ids is None
-    for alert_key in [""] if is_whole else list_pending_keys(alarm, choice.action, target):
+    # A cause whose acknowledgement is only renewed has nothing pending.
+    for alert_key in list_pending_keys(alarm, choice.action, grant.targets[alarm.id]) or [""]:
         # The id is stable, so a double tap or a retry after an unconfirmed publish counts once.
         event_id = blake2b(f"{link.id} {choice.action} {alarm.id}{alert_key}".encode(), digest_size=16).hexdigest()
         event = event_of(ACTIONS[choice.action], alarm, fields, call, event_id)
         event["author"] = grant.author(choice.typed_name)
-        yield event if is_whole else event | {"alert_fingerprint": alert_key}
+        yield event | {"alert_fingerprint": alert_key} if alert_key else event

@@ -273,3 +273,16 @@ def test_an_acknowledgement_of_a_page_by_hand_replaces_the_earlier_one():
         rules=(Rule("rule0", to=("alarm:team",), ack_timeout=300),),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
     )
+
+
+def test_a_short_snooze_from_a_page_leaves_the_longer_one_of_another_alert():
+    assert_guarantee_holds(
+        Report(at("10:00:00"), "db1/disk", CRITICAL, key="var"),
+        Act(at("10:01:00.5"), "db1/disk", "snooze", duration=1800),
+        Restart(at("10:01:03"), at("10:07:42")),
+        Report(at("10:02:00"), "db1/disk", CRITICAL, key="tmp"),
+        Act(at("10:03:00.5"), "db1/disk", "snooze", duration=600, from_page="dave-phone"),
+        Report(at("10:05:00"), "db1/disk", OK, key="tmp"),
+        rules=(Rule("page", to=("alarm:team",)),),
+        hosts=(Host("db1", parent="sw1", team="dba"),),
+    )

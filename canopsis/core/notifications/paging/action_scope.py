@@ -109,7 +109,9 @@ def list_pending_keys(alarm: Alarm, action: Literal["ack", "snooze"], target: Ta
 
     ``alarm`` is the result of ``keep_covered_alerts``. What somebody has acknowledged or snoozed is left alone.
     """
-    if target.alert_ids is not None:
+    # A snooze of the whole alarm would replace the longer one of an alert.
+    has_snoozed_alert = action == "snooze" and any(alert.find_mark("snooze") for alert in alarm.alerts)
+    if target.alert_ids is not None or has_snoozed_alert:
         pending = (alert for alert in alarm.alerts if not alert.find_mark("ack") and not alert.find_mark(action))
         return [alert.id or WITHOUT_KEY for alert in pending]
     # A follower's team still gets its page if the follower was only acknowledged along with the cause.
