@@ -8,6 +8,7 @@ from tests.paging_simulator.scenario import (
     Host,
     Outage,
     Override,
+    PageByHand,
     Repair,
     Report,
     Restart,
@@ -259,4 +260,21 @@ def test_an_alert_that_started_again_and_reached_nobody_is_reported():
             Rota("ops", ("alice",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+    )
+
+
+def test_a_report_does_not_repeat_a_page_by_hand():
+    assert_guarantee_holds(
+        Report(
+            at("08:21:18.6"), "sw1-h1/app0", CRITICAL, key="alert2", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("08:21:27.6"), "sw1-h1/app0", WARNING, key="alert4", team="web"),
+        PageByHand(at("08:22:15.85"), "sw1-h1/app0", to="contact:boss"),
+        Report(
+            at("08:22:27.3"), "sw1-h1/app0", CRITICAL, key="alert3", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Outage(at("08:24:43"), at("08:40:26"), "dave-phone", False),
+        Report(at("08:27:46.4"), "sw1-h1/app0", OK, key="alert3", format="pagerduty", labels={"severity": "critical"}),
+        rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )

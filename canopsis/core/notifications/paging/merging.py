@@ -122,8 +122,9 @@ class _PageBuilder:
             problems = (problem for each in paging for problem in each.problems)
             self._active = [problem for problem in problems if (problem.cause or problem.member) in heads]
             # It is then a page of their escalations, and counts for the steps that those have reached.
-            self._claiming[:0] = [each for each in paging if not set(each.problems).isdisjoint(self._active)]
-            self._escalation = self._claiming[0] if self._active else self._escalation
+            of_rules = (each for each in paging if each.request is None)
+            if running := [each for each in of_rules if not set(each.problems).isdisjoint(self._active)]:
+                self._escalation, self._claiming = running[0], [*running, *self._claiming]
         self._is_past = not self._active
         self.about = self._choose_alarm()
 
