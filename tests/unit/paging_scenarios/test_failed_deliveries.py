@@ -278,3 +278,54 @@ def test_a_report_does_not_repeat_a_page_by_hand():
         rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
     )
+
+
+def test_a_report_that_becomes_a_page_keeps_its_rule_if_that_still_pages():
+    assert_guarantee_holds(
+        Outage(at("07:54:22"), at("10:32:08"), "carol@example.org", True),
+        Outage(at("07:54:22"), at("10:32:08"), "alice-phone", True),
+        Outage(at("07:54:22"), at("10:32:08"), "carol-phone", True),
+        Report(
+            at("08:02:33.8"), "sw1-h1/app0", CRITICAL, key="alert12", format="pagerduty", labels={"severity": "error"}
+        ),
+        Report(
+            at("08:02:47.8"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert9",
+            format="alertmanager",
+            labels={"severity": "warning"},
+            started=at("08:02:47.8"),
+        ),
+        Report(
+            at("08:03:40.6"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            started=at("08:03:40.6"),
+        ),
+        Report(
+            at("08:04:17.5"),
+            "sw1-h1/app0",
+            OK,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            started=at("08:03:40.6"),
+        ),
+        rules=(
+            Rule("rule0", to=("contact:alice",)),
+            Rule(
+                "varied260",
+                to=("rota:ops", "ops-chat"),
+                escalate=(Step(600, ("rota:dba",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

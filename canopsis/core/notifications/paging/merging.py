@@ -124,7 +124,8 @@ class _PageBuilder:
             # It is then a page of their escalations, and counts for the steps that those have reached.
             of_rules = (each for each in paging if each.request is None)
             if running := [each for each in of_rules if not set(each.problems).isdisjoint(self._active)]:
-                self._escalation, self._claiming = running[0], [*running, *self._claiming]
+                same_rule = (each for each in running if each.rule_id == self._escalation.rule_id)
+                self._escalation, self._claiming = next(same_rule, running[0]), [*running, *self._claiming]
         self._is_past = not self._active
         self.about = self._choose_alarm()
 
