@@ -222,44 +222,14 @@ def test_a_report_that_becomes_a_page_has_the_rule_of_the_alert_that_still_fires
 
 
 def test_an_alert_that_started_again_and_reached_nobody_is_reported():
+    alert = {"key": "alert1", "format": "alertmanager", "labels": {"severity": "warning"}}
     assert_guarantee_holds(
-        Report(
-            at("03:22:23.2"),
-            "sw1-h2/app0",
-            WARNING,
-            key="alert1",
-            format="alertmanager",
-            replica="a",
-            team="net",
-            started=at("03:22:23.2"),
-        ),
-        Outage(at("03:40:14"), at("07:13:31"), "boss-phone", True),
-        Report(
-            at("03:58:02.5"),
-            "sw1-h2/app0",
-            WARNING,
-            key="alert1",
-            format="alertmanager",
-            replica="b",
-            team="net",
-            started=at("03:58:02.5"),
-        ),
-        Report(
-            at("04:02:59.8"),
-            "sw1-h2/app0",
-            OK,
-            key="alert1",
-            format="alertmanager",
-            replica="b",
-            team="net",
-            started=at("03:58:02.5"),
-        ),
-        rules=(Rule("rule1", to=("rota:ops",), escalate=(Step(600, ("contact:boss",)),)),),
-        hosts=(Host("sw1-h2", parent="sw1", team="net"),),
-        rotas=(
-            Rota("ops", ("alice",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
-            Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
-        ),
+        Report(at("03:22:23"), "sw1/app", WARNING, started=at("03:22:23"), **alert),
+        Outage(at("03:40:00"), at("07:00:00"), "boss-phone", rejects=True),
+        Report(at("03:58:02"), "sw1/app", WARNING, started=at("03:58:02"), **alert),
+        Report(at("04:03:00"), "sw1/app", OK, started=at("03:58:02"), **alert),
+        rules=(Rule("page", to=("contact:boss",)),),
+        fallback=("contact:boss",),
     )
 
 
