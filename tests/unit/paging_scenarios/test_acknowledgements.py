@@ -13,6 +13,7 @@ from tests.paging_simulator.scenario import (
     Rota,
     Rule,
     SaveRule,
+    SourceAck,
     Step,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
@@ -285,4 +286,25 @@ def test_a_short_snooze_from_a_page_leaves_the_longer_one_of_another_alert():
         Report(at("10:05:00"), "db1/disk", OK, key="tmp"),
         rules=(Rule("page", to=("alarm:team",)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+    )
+
+
+def test_a_crash_loop_escalates_beside_an_alert_that_its_source_has_acknowledged():
+    assert_guarantee_holds(
+        Report(at("10:36:40"), "sw1-h2/app0", CRITICAL, key="alert2", format="pagerduty", labels={"severity": "error"}),
+        Act(at("10:36:43"), "sw1-h2/app0", "ack", on_cause=True, duration=1800),
+        Report(
+            at("10:41:15"), "sw1-h2/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("10:48:08"), "sw1-h2/app0", OK, key="alert1", format="pagerduty", labels={"severity": "critical"}),
+        SourceAck(at("10:48:28.609"), "sw1-h2/app0", "alert2", "pagerduty"),
+        Report(
+            at("10:49:56"), "sw1-h2/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("10:50:22"), "sw1-h2/app0", OK, key="alert1", format="pagerduty", labels={"severity": "critical"}),
+        Report(
+            at("10:54:40"), "sw1-h2/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "critical"}
+        ),
+        rules=(Rule("rule0", to=("ops-chat",), after=120, escalate=(Step(300, ("rota:ops",)),)),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
     )

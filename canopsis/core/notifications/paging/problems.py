@@ -292,7 +292,9 @@ def _list_own_mutes(problem: Problem) -> Iterator[MutePeriod]:
         if mute.reason == "maintenance" and not mute.selects_alerts:
             is_in_break = not all(map(timeline.was_failing, times))
         elif mute.reason in OPERATOR_MARKS.values():
-            is_in_break = timeline.began_at <= mute.at and not timeline.was_failing(mute.at)
+            # The alarm shows another alert's mark again in each break, but this alert's first return has ended it.
+            has_returned = any(mute.at < failure.start <= period.start for failure in timeline.failures)
+            is_in_break = timeline.began_at <= mute.at and not timeline.was_failing(mute.at) and not has_returned
         else:
             is_in_break = False
         if is_in_break or not all(member.find_change(at)[0] for at in times):
