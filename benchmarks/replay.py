@@ -32,14 +32,14 @@ from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import SYSTEM, Alarm
 from canopsis.core.alarms.change import DEFAULT_CANCEL_RESOLVE_DELAY, DEFAULT_RESOLVE_DELAY, LifecycleRules
 from canopsis.core.decoding.normalise import normalise
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
 from canopsis.core.facts import KnownEntity
 from canopsis.core.lifecycle.circumstances import AlarmContext
 from canopsis.core.lifecycle.timers import internal_event
-from canopsis.core.replay.configuration import DraftChange
 from canopsis.core.rules.kinds import kinds
-from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule import ConfigObject, parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.subject import names_of
 from canopsis.store import alarms, migrations, rules
@@ -72,9 +72,10 @@ def list_items(now: float) -> Iterator[dict[str, Any]]:
     yield RULE
 
 
-def parse_item(item: dict[str, Any]) -> DraftChange:
+def parse_item(item: dict[str, Any]) -> ConfigObject:
     fields = {name: value for name, value in item.items() if name != "kind"}
-    return DraftChange(item["kind"], item["id"], parse(kinds()[item["kind"]].struct, fields))
+    parsed: ConfigObject = parse(kinds()[item["kind"]].struct, fields)
+    return parsed
 
 
 def build_alarm(check: int, start: float, chance: Random) -> tuple[Alarm, list[Event]]:
@@ -100,8 +101,8 @@ def build_alarm(check: int, start: float, chance: Random) -> tuple[Alarm, list[E
 
 def fill(db: Store, count: int) -> None:
     now, chance = time.time(), Random(1)
-    for change in map(parse_item, list_items(now)):
-        rules.RuleStore(change.kind).put(db, change.item, "benchmark", None)
+    for item in list_items(now):
+        rules.RuleStore(item["kind"]).put(db, parse_item(item), "benchmark", None)
     checks = chance.sample(range(HOSTS * SERVICES), HOSTS * SERVICES)
     events: list[Event] = []
     for numbers in batched(range(count), 1000, strict=False):
@@ -115,7 +116,8 @@ def fill(db: Store, count: int) -> None:
 
 
 def measure_cpu(db: Store) -> dict[str, Any]:
-    job = ReplayJob(db, ReplayOrder("benchmark", Period(time.time() - 30 * DAY, time.time()), [parse_item(DRAFT)]))
+    draft = ConfigDraft.of_item("notification-rule", "critical", parse_item(DRAFT))
+    job = ReplayJob(db, ReplayOrder("benchmark", Period(time.time() - 30 * DAY, time.time()), draft))
     started = time.thread_time()
     result, _ = job.run()
     return {

@@ -18,8 +18,8 @@ import msgspec
 from figures import table
 
 from canopsis.core.alarms.alarm import Alarm, Step
-from canopsis.core.notifications.recipients import directory
-from canopsis.core.replay.configuration import StoredConfiguration
+from canopsis.core.dry_run.stored_configuration import StoredConfiguration
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.suggestions.history import past_alarm
 from canopsis.core.suggestions.proposals import propose, replay_proposals
 from canopsis.core.suggestions.replay import RuleReplayer
@@ -71,7 +71,7 @@ def suggested(rows: list[Row]) -> tuple[Pairs, int]:
     """Return the pairs of types that are suggested for the same host, and the number of suggestions across hosts."""
     alarms, now = [as_alarm(number, row) for number, row in enumerate(rows)], max(row[3] for row in rows) + 60
     past = [past_alarm(msgspec.to_builtins(alarm), now) for alarm in alarms]
-    without_rules = StoredConfiguration(since=0, rules={}, recipients={kind.name: {} for kind in directory.KINDS})
+    without_rules = StoredConfiguration(span=Period(0, now))
     replayer = RuleReplayer(without_rules, lambda ids: [alarms[int(number)] for number in ids], now)
     suggestions = replay_proposals(propose(past, parents={}, timezone="UTC", now=now), replayer)
     evidence = [suggestion.evidence for suggestion in suggestions if suggestion.kind == "grouping"]

@@ -11,7 +11,6 @@ from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.dry_run.stored_alarms import read_facts
 from canopsis.core.dry_run.worker import StoredEntity
 from canopsis.core.entities.scope import Scope
-from canopsis.core.paging_effect.draft import PAGING_KINDS, ConfigDraft
 from canopsis.core.paging_effect.result import HISTORY_DAYS, MAX_NAMES
 from canopsis.core.paging_effect.seen_alerts import (
     ALERT_NAME,
@@ -23,16 +22,14 @@ from canopsis.core.paging_effect.seen_alerts import (
     merge_groups,
     rebuild_checks,
 )
-from canopsis.core.paging_effect.versions import WINDOW, StoredConfig
 from canopsis.core.status import STATES
-from canopsis.store import alarms, entities, fallback, inactive_contacts, rules
+from canopsis.store import alarms, entities
 from canopsis.store.alarms.collection import ALARM_LIST
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import skip_damaged
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import restrict_to_scope
-from canopsis.store.references.names import KINDS_OF_FACTS, read_items
 from canopsis.store.replay.history import read_with_steps
 
 MAX_ALARMS = 200_000
@@ -81,21 +78,6 @@ class _History(NamedTuple):
 
 
 _histories: dict[str, _History] = {}
-
-
-def read_config(db: Store, draft: ConfigDraft) -> StoredConfig:
-    stored = rules.read_if_changed(db, PAGING_KINDS, {})
-    documents = {
-        kind: {item["id"]: item for item in items} for kind, items in (stored.of_kind if stored else {}).items()
-    }
-    windows = rules.get_all(db, WINDOW, [item_id for kind, item_id in draft.items if kind == WINDOW])
-    documents[WINDOW] = {window_id: rules.without_metadata(window) for window_id, window in windows.items()}
-    return StoredConfig(
-        documents=documents,
-        names={kind: read_items(db, kind) for kind in KINDS_OF_FACTS},
-        inactive=inactive_contacts.find_ids(db),
-        defaults=fallback.read_defaults(db),
-    )
 
 
 def read_seen_alerts(

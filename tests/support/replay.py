@@ -1,17 +1,15 @@
 """Builds the inputs of a replay without a database."""
 
-from canopsis.core.notifications.recipients import directory
-from canopsis.core.replay.configuration import StoredConfiguration
-from canopsis.core.rules.rule import parse
+from math import inf
+
+from canopsis.core.dry_run.stored_configuration import StoredConfiguration
+from canopsis.core.schedules.schedule import Period
 
 
-def build_stored(*items, since, windows=()):
+def build_stored(*items, since):
     """Return the stored configuration of a site with these items, each of which has its ``kind``."""
-    rules = {}
+    documents = {}
     for item in items:
-        rules.setdefault(item["kind"], []).append({name: value for name, value in item.items() if name != "kind"})
-    recipients = {
-        kind.name: {item["id"]: parse(kind.struct, item) for item in rules.get(kind.name, [])}
-        for kind in directory.KINDS
-    }
-    return StoredConfiguration(since=since, rules=rules, recipients=recipients, windows=windows)
+        fields = {name: value for name, value in item.items() if name != "kind"}
+        documents.setdefault(item["kind"], {})[item["id"]] = fields
+    return StoredConfiguration(span=Period(since, inf), documents=documents)

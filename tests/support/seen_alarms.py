@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 from itertools import batched
+from math import inf
 
 from msgspec import structs, to_builtins
 
@@ -9,10 +10,9 @@ from canopsis.base.ids import new_id
 from canopsis.core.alarms.steps import archive_old_steps
 from canopsis.core.dry_run.scenario import SampleAlert
 from canopsis.core.dry_run.worker import AlarmUpdate, SimulatedWorker, StoredEntity
-from canopsis.core.paging_effect.draft import ConfigDraft
-from canopsis.core.paging_effect.versions import VersionPair
+from canopsis.core.schedules.schedule import Period
 from canopsis.sources.sample_alerts import convert_samples
-from canopsis.store import alarms, paging_effect
+from canopsis.store import alarms, dry_run
 from canopsis.store.alarms import steps
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store
@@ -22,7 +22,7 @@ _BATCH_SIZE = 200
 
 def store_alarms(db: Store, alerts: Iterable[Mapping[str, str]], at: float, *, resolved: bool = True):
     """Pass alerts through the stored configuration. Those of one host and name share an alarm."""
-    site = VersionPair(paging_effect.read_config(db, ConfigDraft()), ConfigDraft(), at).before.configuration
+    site = dry_run.read_configuration(db, Period(at, inf)).unchanged
     for number, batch in enumerate(batched(alerts, _BATCH_SIZE, strict=False)):
         worker = SimulatedWorker(site, lambda _entity_id: StoredEntity())
         samples = [SampleAlert(labels={"severity": "critical"} | dict(labels)) for labels in batch]

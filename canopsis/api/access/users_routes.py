@@ -16,8 +16,8 @@ from canopsis.api.http.body import read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.on_call.addresses import ADDRESS
-from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.fields import RoleId
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError

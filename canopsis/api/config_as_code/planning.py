@@ -26,7 +26,7 @@ from canopsis.core.config_as_code.items import (
 )
 from canopsis.core.config_as_code.plan import ConfigPlan, ItemChange
 from canopsis.core.config_as_code.references import reject_references
-from canopsis.core.paging_effect.draft import ConfigDraft
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.rules.ambiguities import describe_ambiguity
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store.mongo.operations import Document

@@ -31,8 +31,9 @@ from canopsis.api.limits import Pool
 from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.entities.scope import Scope
-from canopsis.core.paging_effect.draft import ConfigDraft, PreviewInterrupt
+from canopsis.core.paging_effect.preview import PreviewInterrupt
 from canopsis.core.parameters import Parameter
 from canopsis.core.references.check import ReferenceCheck
 from canopsis.core.references.documents import has_references

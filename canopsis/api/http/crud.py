@@ -15,7 +15,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, a
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import many, one, partial_success
-from canopsis.core.paging_effect.draft import ConfigDraft
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.references.documents import has_references
 from canopsis.core.role import BuiltInRole
 from canopsis.core.rules.rule import document_of

@@ -21,8 +21,9 @@ from canopsis.api.http.body import JSON, Content, read
 from canopsis.api.http.call import Call, Endpoint, RejectedInput, Site, current_site
 from canopsis.api.json_encoding import encode
 from canopsis.api.limits import Lease
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.entities.scope import Scope
-from canopsis.core.paging_effect.draft import ConfigDraft, PreviewInterrupt
+from canopsis.core.paging_effect.preview import PreviewInterrupt
 from canopsis.core.references.names import Names
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.query import SizeCheck, allow_any_size

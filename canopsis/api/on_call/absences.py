@@ -26,13 +26,13 @@ from canopsis.api.on_call.team_scope import (
     read_attendance,
 )
 from canopsis.base.hashing import blake2b
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.notifications.messages.wording import format_time
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.absences import Absence, CoveredShift, RotaWithAbsences, override_key
 from canopsis.core.on_call.covers import AbsenceCover, list_covers
 from canopsis.core.on_call.overrides import RETENTION, id_of
 from canopsis.core.on_call.rota import Override, Rota
-from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.fields import ContactId
 from canopsis.core.rules.rule import Time, document_of, parse
 from canopsis.core.schedules.schedule import Period

@@ -8,15 +8,19 @@ from msgspec import structs
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.visibility import may_see_addresses
+from canopsis.api.notifications.stored_configuration import read_configuration
 from canopsis.api.on_call.team_scope import find_own_rota_ids
 from canopsis.api.rules.references import may_read
 from canopsis.core import budget
+from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.dry_run.stored_configuration import WINDOW
 from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.core.paging_effect.comparison import compare_versions, needs_confirmation
-from canopsis.core.paging_effect.draft import PAGING_KINDS, ConfigDraft
+from canopsis.core.paging_effect.periods import coming_days
+from canopsis.core.paging_effect.preview import PAGING_KINDS
 from canopsis.core.paging_effect.result import PagingEffect
 from canopsis.core.paging_effect.seen_alerts import collect_conditions
-from canopsis.core.paging_effect.versions import WINDOW, VersionPair
+from canopsis.core.paging_effect.versions import VersionPair
 from canopsis.store import paging_effect
 
 
@@ -26,7 +30,7 @@ def find_effect(call: Call, draft: ConfigDraft) -> PagingEffect | None:
         return None
     # Stored rules must load, however long that takes. The draft has been validated within the request's limit.
     with budget.unlimited():
-        versions = VersionPair(call.ask(paging_effect.read_config, draft), draft, call.now)
+        versions = VersionPair(call.ask(read_configuration, coming_days(call.now)), draft)
     scope = call.site.roles.reach(cast(Identity, call.identity), "alarms:read", "notifications:read")
     seen = call.ask(paging_effect.read_seen_alerts, collect_conditions(versions), scope, call.now)
 

@@ -12,9 +12,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.on_call.contacts_routes import CONTACTS, build_contact, link_contact
 from canopsis.api.people.bodies import LoginChange, PersonChange
 from canopsis.api.references.replacement import draft_replacement, replace_everywhere
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.on_call.contact import Contact
-from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.people.names import make_id, may_be_same_name, split_name
 from canopsis.core.people.profile import Profile, has_mail, list_mails, move_mail
 from canopsis.core.references.fields import CONTACT

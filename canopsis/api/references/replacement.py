@@ -11,8 +11,8 @@ from canopsis.api.config_as_code.sections import sections
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.rules.references import list_uses
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.on_call import absences
-from canopsis.core.paging_effect.draft import ConfigDraft
 from canopsis.core.references.check import noun_of
 from canopsis.core.references.dangling import HOSTS
 from canopsis.core.references.documents import Reference, rewrite

@@ -12,7 +12,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many
 from canopsis.api.references.replacement import replace_everywhere
 from canopsis.api.rules.references import list_visible_uses, may_read
-from canopsis.core.paging_effect.draft import PAGING_KINDS
+from canopsis.core.paging_effect.preview import PAGING_KINDS
 from canopsis.core.references.dangling import DanglingReference
 from canopsis.core.references.fields import REPLACEABLE_KINDS, ROLE, refers_to
 from canopsis.core.rules.kinds import kinds

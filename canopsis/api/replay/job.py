@@ -1,22 +1,22 @@
 """Does the work of one replay: reads the history, plays it under both configurations, and compares the pages."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache, partial
 
+from canopsis.api.notifications.stored_configuration import read_configuration
 from canopsis.base.optional_work import call_with_fallback
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.replay.caveats import ReplayCaveat, build_caveat, find_draft_caveats
 from canopsis.core.replay.comparison import compare
-from canopsis.core.replay.configuration import DraftChange, StoredConfiguration
 from canopsis.core.replay.history import StoredAlarm, merge_history
 from canopsis.core.replay.playback import Playback
 from canopsis.core.replay.report import ReplayProblem, ReplayResult
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import StoreError
-from canopsis.notifiers.notifier import notifiers
 from canopsis.store import disk_reserve, dry_run
 from canopsis.store.mongo.client import Store
-from canopsis.store.replay import configuration, history
+from canopsis.store.replay import history
 from canopsis.store.replay.runs import ReplayProgress
 from canopsis.store.reports import reading
 
@@ -31,17 +31,7 @@ LOOK_AHEAD = 3600.0
 class ReplayOrder:
     id: str
     span: Period
-    draft: Sequence[DraftChange]
-
-
-def read_configuration(db: Store, span: Period) -> StoredConfiguration:
-    kinds = notifiers().things.values()
-    return configuration.read_configuration(
-        db,
-        span,
-        tracking_notifiers={kind.kind for kind in kinds if kind.tracks},
-        repeating_notifiers={kind.kind for kind in kinds if kind.repeats},
-    )
+    draft: ConfigDraft
 
 
 class ReplayJob:
@@ -56,11 +46,12 @@ class ReplayJob:
         """Raises StoreError."""
         db, span, draft = self._db, self._order.span, self._order.draft
         played = Period(span.start - WARM_UP, span.stop)
-        stored = read_configuration(db, played)
+        stored = read_configuration(db, Period(played.start, span.stop + LOOK_AHEAD))
+        replayed = stored.without_filters()
         read_entity = cache(partial(dry_run.read_entity, db))
-        before = Playback(stored.unchanged, played.start, read_entity)
-        after = Playback(stored.with_draft(draft), played.start, read_entity) if draft else before
-        playbacks = (before, after) if draft else (before,)
+        before = Playback(replayed.unchanged, played.start, read_entity)
+        after = Playback(replayed.with_draft(draft), played.start, read_entity) if draft.items else before
+        playbacks = (before, after) if draft.items else (before,)
 
         logged = history.read_events(db, played, self._attempt)
         for past in merge_history(self._read_alarms(played), logged, played.start):
@@ -102,7 +93,7 @@ class ReplayJob:
 
     def _find_caveats(self) -> Iterator[ReplayCaveat]:
         since = self._order.span.start
-        if (edited_at := configuration.find_last_edit(self._db)) > since:
+        if (edited_at := dry_run.find_last_edit(self._db)) > since:
             yield build_caveat("edited", time=edited_at)
         if self._rebuilt:
             yield build_caveat("rebuilt", count=self._rebuilt)

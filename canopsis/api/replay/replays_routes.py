@@ -13,9 +13,7 @@ from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.parameters import text
-from canopsis.core.replay.configuration import DraftChange
 from canopsis.core.replay.report import MAX_PROBLEMS, ReplayProblem
-from canopsis.core.rules.rule import ConfigObject
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import RequestError
 from canopsis.store import notifications
@@ -63,16 +61,12 @@ def start(call: Call) -> Response:
         first = refused[0]
         detail = f"the draft cannot be replayed; correct {first.kind} {first.id}: {first.reason}"
         raise RequestError(400, detail, {"field": "items", "refused": msgspec.to_builtins(refused)})
-    draft = [
-        DraftChange(step.change.kind, step.change.id, step.parsed if isinstance(step.parsed, ConfigObject) else None)
-        for step in planner.steps
-    ]
     replay = Replay(id=call.backend.new_id(), author=call.user)
     if other := call.ask(runs.start, replay):
         detail = f"a replay by {other.author} is running, and a site runs one at a time. Try again when it has ended"
         raise RequestError(409, detail, {"replay_id": other.id})
     span = Period(call.now - request.days * _DAY, call.now)
-    process.launch(call.backend.database, ReplayOrder(replay.id, span, draft))
+    process.launch(call.backend.database, ReplayOrder(replay.id, span, planner.build_draft()))
     return one(replay, 202)
 
 

@@ -12,7 +12,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup
 from canopsis.api.rules.references import check_item
-from canopsis.core.paging_effect.draft import PAGING_KINDS, ConfigDraft
+from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.paging_effect.preview import PAGING_KINDS
 from canopsis.core.references.names import FORMER_NAMES
 from canopsis.core.rules.ambiguities import find_ambiguities, first_ambiguity
 from canopsis.core.rules.rule import MAX_SIZE, ConfigKind, ConfigObject, check_storable, document_of, parse

@@ -13,7 +13,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import DeletedItem
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.api.replay.job import read_configuration
+from canopsis.api.notifications.stored_configuration import read_configuration
 from canopsis.api.rules.crud import MAX_RULE_BYTES, parse_submitted_rule
 from canopsis.core import budget
 from canopsis.core.alarms.alarm import Alarm
@@ -108,7 +108,7 @@ def _build_replayer(call: Call, since: float) -> RuleReplayer:
     def read_alarms(alarm_ids: Sequence[str]) -> list[Alarm]:
         return call.ask(history.read_with_steps, alarm_ids, max_segments=_MAX_SEGMENTS, attempt=skip_damaged)
 
-    return RuleReplayer(call.ask(read_configuration, Period(since, call.now)), read_alarms, call.now)
+    return RuleReplayer(call.ask(read_configuration, Period(since, call.now)).without_filters(), read_alarms, call.now)
 
 
 @resource.put(

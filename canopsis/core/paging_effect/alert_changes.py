@@ -91,7 +91,7 @@ class AlertComparison:
     def __init__(self, versions: VersionPair) -> None:
         self._versions = versions
         self._span = coming_days(versions.now)
-        self._changes_filters = versions.changes_any(filter_rule.KIND.name, table.KIND.name)
+        self._changes_filters = versions.draft.changes_any(filter_rule.KIND.name, table.KIND.name)
         self._filter_hours = list(self._list_filter_hours())
         self._filter_times = [pieces[0].start for pieces in split_span(self._span, self._filter_hours).values()]
         self._differences: dict[Hashable, _Difference | None] = {}
@@ -185,7 +185,7 @@ class AlertComparison:
                     return True
                 if any((CONTACT, target.contact) in versions.changed for target in old.destinations.values()):
                     return True
-        return versions.changes_any(RECEIVER_KIND.name)
+        return versions.draft.changes_any(RECEIVER_KIND.name)
 
     def _list_rule_hours(self, version: ConfigVersion, routes: Iterable[_Route]) -> Iterator[list[Period]]:
         """Yield the hours of each rule that applies, its gaps, and those of its first step."""

@@ -141,10 +141,10 @@ def _list_conditions(selector: Mapping[str, Any]) -> Iterator[tuple[str, object]
 
 
 def _list_changed_rows(versions: VersionPair) -> Iterator[str]:
-    for kind, table_id in versions.changed:
+    stored = versions.stored.documents.get(table.KIND.name, {})
+    for (kind, table_id), document in versions.draft.items.items():
         if kind == table.KIND.name:
-            both = versions.old_documents, versions.new_documents
-            old, new = (documents[kind].get(table_id, {}).get("rows", {}) for documents in both)
+            old, new = stored.get(table_id, {}).get("rows", {}), (document or {}).get("rows", {})
             yield from (key for key in old.keys() | new.keys() if old.get(key) != new.get(key))
 
 

@@ -1,7 +1,6 @@
 """Replays the past of a site under today's configuration and under a draft, and compares who is paged.
 
 - ``history``: the events to replay, from the event log or rebuilt from stored alarms.
-- ``configuration``: the site's rules with and without the draft.
 - ``playback``: feeds the events to a ``dry_run.Simulation``, and collects its pages.
 - ``comparison`` and ``report``: the pages of each person, and the problems that differ.
 - ``caveats``: what the stored history cannot tell.

@@ -7,12 +7,15 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.dry_run.stored_configuration import SIMULATED_KINDS, StoredConfiguration, repeats_weekly
 from canopsis.core.event_filter import rule as filter_rule
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
 from canopsis.core.mappers import rule as mapper_rule
 from canopsis.core.on_call.rota import Rota
-from canopsis.core.replay.configuration import REPLAYED_KINDS, DraftChange, StoredConfiguration, repeats_weekly
 from canopsis.core.rules import table
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule import parse
 
 Reason = Literal[
     "filtered", "not_replayed", "starts_later", "edited", "rebuilt", "disk", "unreadable", "responses", "deliveries"
@@ -48,20 +51,18 @@ def build_caveat(reason: Reason, *, names: Collection[str] = (), count: int = 0,
     return ReplayCaveat(reason, TEXTS[reason], sorted(names), count, time)
 
 
-def find_draft_caveats(
-    draft: Sequence[DraftChange], stored: StoredConfiguration, since: float
-) -> Iterator[ReplayCaveat]:
+def find_draft_caveats(draft: ConfigDraft, stored: StoredConfiguration, since: float) -> Iterator[ReplayCaveat]:
     """Yield the parts of a draft whose effect a replay cannot show, or only in part."""
     filter_ids = stored.list_ids(filter_rule.KIND.name)
     by_reason: dict[Reason, list[str]] = {}
-    for change in draft:
-        name = f"{change.kind} {change.id}"
-        changes_filter = change.kind == filter_rule.KIND.name and change.id in filter_ids
-        if change.kind == mapper_rule.KIND.name or change.kind not in REPLAYED_KINDS:
+    for (kind, item_id), document in draft.items.items():
+        name = f"{kind} {item_id}"
+        changes_filter = kind == filter_rule.KIND.name and item_id in filter_ids
+        if kind == mapper_rule.KIND.name or kind not in SIMULATED_KINDS:
             by_reason.setdefault("not_replayed", []).append(name)
-        elif changes_filter or (change.kind == table.KIND.name and filter_ids):
+        elif changes_filter or (kind == table.KIND.name and filter_ids):
             by_reason.setdefault("filtered", []).append(name)
-        elif _starts_after(change.item, since):
+        elif document is not None and _starts_after(parse(kinds()[kind].struct, document), since):
             by_reason.setdefault("starts_later", []).append(name)
     return (build_caveat(reason, names=names) for reason, names in by_reason.items())
 

@@ -15,12 +15,13 @@ from canopsis.core.alarms.change import DEFAULT_RESOLVE_DELAY
 from canopsis.core.alarms.delay_rule import DelayRule
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.dry_run.configuration import SiteConfiguration
+from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.dry_run.stored_configuration import StoredConfiguration
 from canopsis.core.grouping import rule as grouping_rule
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, fields_read, node_of
 from canopsis.core.grouping.rule import GroupingRule
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.matching import pattern as patterns
-from canopsis.core.replay.configuration import DraftChange, StoredConfiguration
 from canopsis.core.replay.history import StoredAlarm, merge_history
 from canopsis.core.replay.playback import Playback, PlayedAlarm
 from canopsis.core.rules.rule import Rule, document_of
@@ -87,9 +88,10 @@ class RuleReplayer:
         concerned = _find_concerned(rule, alarms)
         newest = _take_newest(concerned, limit)
         stored = self._read(newest)
-        without_kind = [DraftChange(kind, rule_id, None) for rule_id in self.stored.list_ids(kind)]
+        without_kind = ConfigDraft(items={(kind, rule_id): None for rule_id in self.stored.list_ids(kind)})
+        with_rule = ConfigDraft.combine([without_kind, ConfigDraft.of_item(kind, rule.id, rule)])
         before = self._play(self.stored.with_draft(without_kind), stored)
-        after = self._play(self.stored.with_draft([*without_kind, DraftChange(kind, rule.id, rule)]), stored)
+        after = self._play(self.stored.with_draft(with_rule), stored)
         return _summarise(newest, before=before, after=after, concerned=len(concerned))
 
     def replay_parent(

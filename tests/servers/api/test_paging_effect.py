@@ -7,11 +7,12 @@ import pytest
 from msgspec import to_builtins
 
 from canopsis.cli import config as command
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.paging_effect import text
-from canopsis.core.paging_effect.draft import ConfigDraft
+from canopsis.core.paging_effect.periods import coming_days
 from canopsis.core.paging_effect.seen_alerts import collect_conditions
 from canopsis.core.paging_effect.versions import VersionPair
-from canopsis.store import alarms, paging_effect, rules
+from canopsis.store import alarms, dry_run, paging_effect, rules
 from canopsis.store.access import audit, users
 from canopsis.store.history import event_log
 from tests.support.config_site import send, write_client_conf
@@ -251,7 +252,7 @@ def test_alarms_that_no_rule_tells_apart_are_tried_once(site_db, monkeypatch):
     draft = ConfigDraft(
         items={("notification-rule", "web"): fields(WEB_RULE) | {"pattern": {"tags": {"$regex": "web$"}}}}
     )
-    versions = VersionPair(paging_effect.read_config(site_db, draft), draft, time.time())
+    versions = VersionPair(dry_run.read_configuration(site_db, coming_days(time.time())), draft)
     seen = paging_effect.read_seen_alerts(site_db, collect_conditions(versions), None, time.time())
     assert (len(seen.alerts), seen.alarm_count, seen.is_complete) == (3, 54, True)
 

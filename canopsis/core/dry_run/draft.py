@@ -6,18 +6,9 @@ from typing import Any, Self
 
 import msgspec
 
-from canopsis.core.alarms import delay_rule
-from canopsis.core.event_filter import rule as filter_rule
-from canopsis.core.notifications import rule as notification_rule
-from canopsis.core.notifications.recipients import directory
-from canopsis.core.rules import table
 from canopsis.core.rules.rule import document_of
-from canopsis.errors import CanopsisError
 
-PAGING_KINDS = frozenset(
-    kind.name for kind in (*directory.KINDS, notification_rule.KIND, filter_rule.KIND, table.KIND, delay_rule.KIND)
-)
-"""The kinds of item that decide who is paged for a single alert."""
+Document = dict[str, Any]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,7 +21,7 @@ class ConfigDraft:
         successors: For a team or a contact, by kind and id, the id of the one that takes over its hosts.
     """
 
-    items: Mapping[tuple[str, str], dict[str, Any] | None] = field(default_factory=dict)
+    items: Mapping[tuple[str, str], Document | None] = field(default_factory=dict)
     logins: Mapping[str, bool] = field(default_factory=dict)
     successors: Mapping[tuple[str, str], str] = field(default_factory=dict)
 
@@ -47,10 +38,10 @@ class ConfigDraft:
             successors={key: successor for part in parts for key, successor in part.successors.items()},
         )
 
+    def changes_any(self, *kinds: str) -> bool:
+        return any(kind in kinds for kind, _ in self.items)
 
-class PreviewInterrupt(CanopsisError):  # noqa: N818 - like KeyboardInterrupt, it reports no failure
-    """Raised in place of the first write of a previewed request. ``draft`` has what it would have written."""
-
-    def __init__(self, draft: ConfigDraft) -> None:
-        super().__init__("the request is only previewed")
-        self.draft = draft
+    def apply(self, kind: str, stored: Mapping[str, Document]) -> dict[str, Document]:
+        """Return the documents of a kind, by id, as they are after this change."""
+        changed = {item_id: document for (own_kind, item_id), document in self.items.items() if own_kind == kind}
+        return {item_id: document for item_id, document in {**stored, **changed}.items() if document is not None}
