@@ -190,6 +190,10 @@ class StoreError(CanopsisError):
     """The database did not respond in time. The caller should retry."""
 
 
+class ReadOnlyError(CanopsisError):
+    """Code that may only read, such as a previewed request, tried to write. That is a bug; nothing was written."""
+
+
 class Fenced(StoreError):  # noqa: N818 - public name
     """A database write was rejected because another instance has taken over this share (partition) of the events.
 

@@ -14,6 +14,7 @@ from canopsis.api.auth.csrf import require_same_site
 from canopsis.api.auth.providers.authkey import given_key
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.backend.background_call import short_waits
+from canopsis.api.backend.read_only import deny_writes
 from canopsis.api.http import audit, denied_posts, idempotency, paging, rejections, visibility
 from canopsis.api.http.arguments import check_encoding, read_object
 from canopsis.api.http.arguments import read as read_query
@@ -112,10 +113,14 @@ def call_operation(
 
 
 def preview_operation(outer: Call, endpoint: Endpoint, *, path: Mapping[str, str], body: object) -> ConfigDraft:
-    """Run another operation up to its first write, and return what it would write. It raises the same errors."""
+    """Run another operation up to its first write, and return what it would write. It raises the same errors.
+
+    A handler that writes without having called ``stop_if_preview`` fails with ReadOnlyError.
+    """
     call = _build_inner_call(outer, endpoint, path=path, query={}, body=body, via="")
+    site = replace(call.site, backend=deny_writes(call.backend))
     try:
-        replace(call, is_preview=True).handle()
+        replace(call, site=site, is_preview=True).handle()
     except PreviewInterrupt as interrupt:
         return interrupt.draft
     # The handler found nothing to write.

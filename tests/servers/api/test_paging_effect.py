@@ -1,11 +1,15 @@
 """A plan, and the preview of a request, say what a change does to paging."""
 
 import time
+from contextlib import closing
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 from msgspec import to_builtins
 
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.api.http.call import Call
 from canopsis.cli import config as command
 from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.paging_effect import text
@@ -15,10 +19,11 @@ from canopsis.core.paging_effect.versions import VersionPair
 from canopsis.store import alarms, dry_run, paging_effect, rules
 from canopsis.store.access import audit, users
 from canopsis.store.history import event_log
+from tests.support.clocked import Clocked
 from tests.support.config_site import send, write_client_conf
 from tests.support.seen_alarms import store_alarms
 from tests.support.servers import eventually
-from tests.support.web import DOCUMENT
+from tests.support.web import DOCUMENT, key_of
 
 DAY = 86_400
 MAIL = {"kind": "mail-server", "id": "default", "host": "smtp.invalid", "sender": "canopsis@example.org"}
@@ -311,6 +316,16 @@ def test_a_preview_shows_the_effect_of_a_request_and_writes_nothing(web, site_db
     for method, path, body, expected in REQUESTS:
         assert changes(preview(web, method, path, body)) == expected, (method, path)
         assert dump(site_db) == stored, (method, path)
+
+
+def test_a_handler_that_does_not_stop_cannot_write_in_a_preview(mongodb, store, monkeypatch):
+    with closing(MongoDatabase(replace(mongodb.settings(), database=store.name))) as database:
+        site = Clocked(database, store, time.time())
+        monkeypatch.setattr(Call, "stop_if_preview", lambda _call, _build_draft: None)
+        request = {"method": "PUT", "path": "/api/v1/teams/dba", "body": {"name": "Databases"}}
+        headers = {"X-Canopsis-Authkey": key_of("admin")}
+        assert site.client.post("/api/v1/paging-effect", json=request, headers=headers).status_code == 500
+        assert site.data("GET", "/teams") == []
 
 
 def test_replacing_a_team_hands_its_alerts_over(web):
