@@ -1,10 +1,7 @@
 """Generates small, independent on-call setups, each with its alerts and actions.
 
-A real site works with some delay. So that it cannot swap two moments, inputs and handovers come at multiples of 20
-seconds, and whatever a rule waits for comes 10 seconds away from them.
-
-Two independent timers that end in the same second are a race on a real site, which sends one message or two. To avoid
-that, the rules of a case have the same delay, a window covers all its hosts, and only a single rule sees a worse state.
+Inputs and handovers come at multiples of 20 seconds, and whatever a rule waits for comes 10 seconds away from them.
+The test's clock creeps by milliseconds, so an input would be later than a timer of the same second.
 """
 
 import random
