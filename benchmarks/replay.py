@@ -8,14 +8,15 @@ import json
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 from datetime import UTC, datetime
-from functools import partial
-from itertools import batched
+from itertools import batched, repeat
 from math import inf
+from multiprocessing import Manager
 from random import Random
-from statistics import mean
+from threading import Barrier
 from typing import Any
 
 import msgspec
@@ -38,6 +39,7 @@ from canopsis.core.events.event import Event
 from canopsis.core.facts import KnownEntity
 from canopsis.core.lifecycle.circumstances import AlarmContext
 from canopsis.core.lifecycle.timers import internal_event
+from canopsis.core.replay.history import StoredAlarm
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ConfigObject, parse
 from canopsis.core.schedules.schedule import Period
@@ -46,12 +48,18 @@ from canopsis.store import alarms, migrations, rules
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.settings import StoreSettings
 
 # isort: split
 from tests.support.receiver import Receiver
 from tests.support.web import key_of
 
 DAY = 86_400
+QUERY_TIMEOUT = 300.0
+
+STEPS = 50
+"""The two replays wait for each other this many times."""
+
 TEAMS, PEOPLE_IN_TEAM, HOSTS, SERVICES = 12, 5, 1000, 10
 LIFECYCLE = LifecycleRules(DEFAULT_RESOLVE_DELAY, DEFAULT_CANCEL_RESOLVE_DELAY)
 
@@ -115,39 +123,59 @@ def fill(db: Store, count: int) -> None:
         db[event_log.COLLECTION].insert_one(segments.merge_documents(parts))
 
 
-def measure_cpu(db: Store) -> dict[str, Any]:
-    draft = ConfigDraft.of_item("notification-rule", "critical", parse_item(DRAFT))
-    job = ReplayJob(db, ReplayOrder("benchmark", Period(time.time() - 30 * DAY, time.time()), draft))
-    started = time.thread_time()
-    result, _ = job.run()
+class PacedJob(ReplayJob):
+    """Keeps step with another replay, so that both meet the same changes in the speed of a shared machine."""
+
+    def __init__(self, db: Store, order: ReplayOrder, barrier: Barrier) -> None:
+        super().__init__(db, order)
+        self._barrier = barrier
+
+    def _read_alarms(self, played: Period) -> Iterator[StoredAlarm]:
+        steps_done = 0
+        for alarm in super()._read_alarms(played):
+            yield alarm
+            while steps_done < STEPS * (self.progress.alarms_done + 1) // self.progress.alarms_total:
+                self._barrier.wait()
+                steps_done += 1
+
+
+def measure_cpu(settings: StoreSettings, count: int, barrier: Barrier) -> dict[str, Any]:
+    with client.opened(settings) as db:
+        draft = ConfigDraft.of_item("notification-rule", "critical", parse_item(DRAFT))
+        job = PacedJob(db, ReplayOrder("benchmark", Period(time.time() - 30 * DAY, time.time()), draft), barrier)
+        started = time.process_time()
+        try:
+            result, _ = job.run()
+        finally:
+            if job.progress.alarms_done < count:
+                barrier.abort()  # Or the other replay would wait forever.
+        seconds = time.process_time() - started
     return {
         "alarms": result.alarms,
         "pages before": sum(recipient.before.pages for recipient in result.recipients),
         "pages after": sum(recipient.after.pages for recipient in result.recipients),
-        "CPU, s": time.thread_time() - started,
+        "CPU, s": seconds,
     }
 
 
 def compare_cpu(site: Site, count: int) -> list[dict[str, Any]]:
-    """Repeat the small replay while the large one runs, because the speed of a shared machine varies over minutes."""
-    with client.opened(site.store) as large, ThreadPoolExecutor(1) as pool:
-        small = large.client[f"{large.name}-small"]
-        for db, size in ((small, count // 10), (large, count)):
+    """Run each replay in a new process, as a site does. The larger history stays in the site's database."""
+    large = replace(site.store, timeout=QUERY_TIMEOUT)
+    databases, counts = (replace(large, database=f"{large.database}-small"), large), (count // 10, count)
+    for settings, size in zip(databases, counts, strict=True):
+        with client.opened(settings) as db:
             migrations.ensure(db)
             fill(db, size)
-        large_run = pool.submit(measure_cpu, large)
-        small_runs = [measure_cpu(small)]
-        while not large_run.done():
-            small_runs.append(measure_cpu(small))
-    # The last one has partly run alone.
-    seconds = mean(run["CPU, s"] for run in small_runs[:-1] or small_runs)
-    rows = [small_runs[0] | {"CPU, s": seconds}, large_run.result()]
-    return [row | {"÷ the first": row["CPU, s"] / seconds} for row in rows]
+    with Manager() as manager, ProcessPoolExecutor(2) as pool:
+        rows = list(pool.map(measure_cpu, databases, counts, repeat(manager.Barrier(2))))
+    return [row | {"÷ the first": row["CPU, s"] / rows[0]["CPU, s"]} for row in rows]
 
 
-def measure_pages(site: Site, count: int, pages: int) -> list[dict[str, Any]]:
+def measure_pages(site: Site, pages: int) -> list[dict[str, Any]]:
+    with client.opened(site.store) as db:
+        site = replace(site, kept=tuple(db.list_collection_names()))
     with (
-        own_engines(site, site.chain, partial(fill, count=count)),
+        own_engines(site, site.chain),
         own_web(site) as port,
         closing(Receiver(keeps_alive=True)) as pager,
     ):
@@ -181,7 +209,7 @@ def main() -> int:
         print(table(compare_cpu(site, arguments.alarms)), flush=True)
         if not arguments.pages:
             return 0
-        rows = measure_pages(site, arguments.alarms, arguments.pages)
+        rows = measure_pages(site, arguments.pages)
     print(table(rows))
     return int(any(row["at worst, s"] == inf for row in rows))
 

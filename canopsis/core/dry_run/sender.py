@@ -73,6 +73,7 @@ class SimulatedSender:
         self._records = _MemoryRecords(worker.alarms)
         # The sweep makes up for lost hints, and none is lost here.
         self._pager = Pager(lambda _item, function: function(), sweep_interval=MAX_DURATION_SECONDS)
+        self._has_notifiers = any(rule.rule.notifier for rule in configuration.rules.rules)
         self._notified_by: dict[str, set[str]] = {}
         self._queued: list[SentMessage] = []
 
@@ -85,7 +86,7 @@ class SimulatedSender:
         event, alarm, published = update.event, update.alarm, update.published
         self._pager.note_changes(self._records.read_histories([alarm.id]))
         rules = self._configuration.rules
-        if published is None or not is_relevant(event, published, rules):
+        if published is None or not self._has_notifiers or not is_relevant(event, published, rules):
             return
         notified_by = self._notified_by.setdefault(alarm.id, set())
         routing = route_change(event, published, rules, notified_by=notified_by, now=now)
