@@ -405,7 +405,7 @@ def test_opsgenie_account_is_imported_with_delays_between_steps(service, run):
 def test_notes_that_can_cost_a_page_come_first_and_equal_notes_share_a_line(run):
     routes = opsgenie({"type": "weekly"}, weekly_shifts())
     routes["/v2/escalations"]["data"][0]["rules"][0]["recipient"]["id"] = "deleted"
-    warnings, remarks = run("opsgenie", routes).notes.split("# Other differences:")
+    warnings, _, remarks = run("opsgenie", routes).notes.partition("# Other differences:")
     assert "The recipient schedule deleted has no equivalent" in warnings
     assert "user ann@example.org, user bob@example.org, user cy@example.org: Gets only mail" in remarks
 
@@ -459,6 +459,16 @@ def test_daily_hours_may_cross_midnight(run):
 
 @pytest.mark.full
 @pytest.mark.usefixtures("service")
+def test_the_command_imports_the_heartbeats_and_the_routes_of_an_opsgenie_account(monkeypatch, capsys):
+    monkeypatch.setenv(move_in.TOKEN_VARIABLE, API_KEY)
+    account = generate_account(Random(1), NOW)
+    with serve(account) as url:
+        assert move_in.main(["opsgenie", "--url", url]) == 0
+    items = Imported(capsys.readouterr().out).items
+    assert len(items["heartbeat"]) == len(account.heartbeats) > 0
+    assert any(rule.enabled and rule.hours for rule in items["notification-rule"].values())
+
+
 def test_the_written_tests_pass_until_an_edit_changes_who_is_paged(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv(move_in.TOKEN_VARIABLE, API_KEY)
     with serve(generate_account(Random(1), NOW)) as url:
