@@ -1,5 +1,6 @@
 """Reads what a dry run or a replay needs to know of a site. All functions raise StoreError."""
 
+from collections.abc import Collection
 from functools import cache, partial
 
 from canopsis.core.dry_run.stored_configuration import SIMULATED_KINDS, WINDOW, StoredConfiguration
@@ -20,9 +21,9 @@ def read_entity(db: Store, entity_id: str) -> StoredEntity:
     return StoredEntity(entities.own_facts(document), frozenset(document.get("pinned", ()) if document else ()))
 
 
-def read_configuration(db: Store, span: Period) -> StoredConfiguration:
+def read_configuration(db: Store, span: Period, more_kinds: Collection[str] = ()) -> StoredConfiguration:
     """Return today's configuration, and the windows that exist during ``span``. Names are read on first use."""
-    stored = rules.read_if_changed(db, _CURRENT_KINDS, {})
+    stored = rules.read_if_changed(db, {*_CURRENT_KINDS, *more_kinds}, {})
     by_kind = stored.of_kind if stored else {}
     return StoredConfiguration(
         span=span,

@@ -1,6 +1,8 @@
 """Reads what is needed to find the effect of a change on paging. All functions raise StoreError."""
 
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections import ChainMap
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import pymongo
@@ -11,6 +13,8 @@ from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.dry_run.stored_alarms import read_facts
 from canopsis.core.dry_run.worker import StoredEntity
 from canopsis.core.entities.scope import Scope
+from canopsis.core.facts import host_of
+from canopsis.core.paging_effect.alert_inputs import WatchedEntity
 from canopsis.core.paging_effect.result import HISTORY_DAYS, MAX_NAMES
 from canopsis.core.paging_effect.seen_alerts import (
     ALERT_NAME,
@@ -25,6 +29,7 @@ from canopsis.core.paging_effect.seen_alerts import (
 from canopsis.core.status import STATES
 from canopsis.store import alarms, entities
 from canopsis.store.alarms.collection import ALARM_LIST
+from canopsis.store.entities.timers import has_rule_team
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import skip_damaged
@@ -36,6 +41,7 @@ MAX_ALARMS = 200_000
 """At most this many open alarms are read, and as many resolved ones. The newest come first."""
 
 MAX_GROUPS = 3000
+MAX_WATCHED = 10_000
 MIN_CACHED_ALARMS = 5000
 
 _MAX_SEGMENTS = 8
@@ -81,10 +87,16 @@ _histories: dict[str, _History] = {}
 
 
 def read_seen_alerts(
-    db: Store, conditions: Mapping[str, FieldConditions], scope: Scope | None, now: float
+    db: Store, conditions: Mapping[str, FieldConditions], scope: Scope | None, now: float, only: Collection[str] = ()
 ) -> SeenAlerts:
-    """Return one alert of each kind that these conditions can tell apart."""
-    visible = restrict_to_scope(ALARM_LIST, {"tags": {"$ne": TEST_TAG}}, scope)
+    """Return one alert of each kind that these conditions can tell apart.
+
+    ``only`` limits that to the entities with these ids, and the services of those that are hosts.
+    """
+    hosts = (entity_id.removeprefix("component:") for entity_id in only if entity_id.startswith("component:"))
+    services = [re.compile(f"^resource:{re.escape(host)}/") for host in hosts]
+    of_entities = {"entity_id": {"$in": [*only, *services]}} if only else {}
+    visible = restrict_to_scope(ALARM_LIST, {"tags": {"$ne": TEST_TAG}, **of_entities}, scope)
     history = _read_history(db, visible, conditions, now)
     newer = {"open": False, "resolved": {"$gte": history.until}}
     parts = [
@@ -102,6 +114,29 @@ def read_seen_alerts(
         alarm_count=sum(group.count for group in tried),
         is_complete=all(part.is_complete for part in parts) and len(tried) == len(groups),
     )
+
+
+def read_watched_entities(db: Store, rule_ids: Collection[str], scope: Scope | None) -> list[WatchedEntity]:
+    """Return the entities that one of these silence rules watches, and the sources that are watched without a rule."""
+    wanted = {"$or": [{"watch.rule": {"$in": sorted(rule_ids)}}, {"type": "connector", "watch": {"$ne": None}}]}
+    with store_errors("reading entities"):
+        documents = list(db[entities.COLLECTION].find(wanted, limit=MAX_WATCHED))
+    hosts = entities.by_ids(db, sorted({host_of(document["_id"]) or "" for document in documents}))
+    watched = []
+    for document in documents:
+        entity_id, watch = document["_id"], document["watch"]
+        if scope is None or scope.holds(entity_id):
+            own = document | {"team": None} if has_rule_team(document) else document
+            watched.append(
+                WatchedEntity(
+                    id=entity_id,
+                    facts=entities.facts_of(entity_id, ChainMap({entity_id: own}, hosts)),
+                    connectors=document.get("connectors", ()),
+                    state=watch["state"],
+                    is_learnt=watch["rule"] not in rule_ids,
+                )
+            )
+    return watched
 
 
 def _read_history(db: Store, visible: Document, conditions: Mapping[str, FieldConditions], now: float) -> _History:

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Mapping
 from itertools import batched
-from math import inf
 
 from msgspec import structs, to_builtins
 
@@ -20,12 +19,15 @@ from canopsis.store.mongo.client import Store
 _BATCH_SIZE = 200
 
 
-def store_alarms(db: Store, alerts: Iterable[Mapping[str, str]], at: float, *, resolved: bool = True):
-    """Pass alerts through the stored configuration. Those of one host and name share an alarm."""
-    site = dry_run.read_configuration(db, Period(at, inf)).unchanged
+def store_alarms(db: Store, alerts: Iterable[Mapping[str, str] | SampleAlert], at: float, *, resolved: bool = True):
+    """Pass alerts, or their labels, through the stored configuration. Those of one host and name share an alarm."""
+    site = dry_run.read_configuration(db, Period(at, at + 86_400)).unchanged
     for number, batch in enumerate(batched(alerts, _BATCH_SIZE, strict=False)):
         worker = SimulatedWorker(site, lambda _entity_id: StoredEntity())
-        samples = [SampleAlert(labels={"severity": "critical"} | dict(labels)) for labels in batch]
+        samples = [
+            alert if isinstance(alert, SampleAlert) else SampleAlert(labels={"severity": "critical", **alert})
+            for alert in batch
+        ]
         updates = []
         for _, event in convert_samples(samples, start=at, mappers=site.mappers):
             updates += worker.receive(structs.replace(event, event_id=new_id(at)), at)

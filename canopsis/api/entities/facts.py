@@ -16,6 +16,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.read_only import changed_fields, is_read_item, without_read_only
 from canopsis.api.http.responses import one
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
 from canopsis.core.references.fields import PersonId, TeamId
 from canopsis.errors import InputError, RequestError
@@ -90,6 +91,7 @@ def create_entity(call: Call) -> Response:
     PATH,
     "Change attributes of an entity. Events and rules no longer overwrite the changed ones.",
     role="operator",
+    affects_paging=True,
     body=body_of(EntityChange, types=(MERGE_PATCH, JSON), limit=_MAX_BODY_BYTES),
     answer=Entity,
     **_ITEM_OPTIONS,
@@ -109,13 +111,22 @@ def change_entity(call: Call) -> Response:
     return respond_with_etag(request, _store(call, edit, entity))
 
 
-@resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=DeletedItem, **_ITEM_OPTIONS)
+@resource.delete(
+    PATH,
+    "Delete an entity; a host with its services.",
+    role="admin",
+    affects_paging=True,
+    answer=DeletedItem,
+    **_ITEM_OPTIONS,
+)
 def delete_entity(call: Call) -> Response:
     """Delete an entity. The entities that depend on it are edited first, so that a failed request can be retried."""
     entity = ENTITY.find(call)
     check_preconditions(request, entity)
     edit = Edit(entity["_id"], "delete")
-    _apply(call, _dependent_edits(call, edit))
+    dependent = _dependent_edits(call, edit)
+    call.stop_if_preview(lambda: _build_draft([*dependent, edit]))
+    _apply(call, dependent)
     _apply_one(call, edit, entity)
     if entity["type"] == "connector":
         call.ask(key_sources.forget, [edit.id])
@@ -144,6 +155,7 @@ def _with_ids(call: Call, sent: Mapping[str, object], stored: Document | None) -
 
 def _store(call: Call, edit: Edit, existing: Document | None) -> Document:
     dependent = _dependent_edits(call, edit)
+    call.stop_if_preview(lambda: _build_draft([edit]))
     _apply_one(call, edit, existing)
     _apply(call, dependent)
     stored = call.ask(entities.show, edit.id)
@@ -151,6 +163,11 @@ def _store(call: Call, edit: Edit, existing: Document | None) -> Document:
         raise RequestError(404, f"another request deleted the entity {edit.id} at the same time")
     call.changes.update(before=existing, after=stored)
     return stored
+
+
+def _build_draft(wanted: Sequence[Edit]) -> ConfigDraft:
+    # The other edits concern parents, which change the cause of an alarm but not its recipients.
+    return ConfigDraft(entities={edit.id: edit for edit in wanted if edit.action in ("update", "delete")})
 
 
 def _dependent_edits(call: Call, edit: Edit) -> list[Edit]:

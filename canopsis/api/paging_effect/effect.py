@@ -1,6 +1,8 @@
 """Finds the effect of a draft, and limits it to what the caller may see."""
 
 from dataclasses import replace
+from functools import cache
+from itertools import chain
 from typing import cast
 
 from msgspec import structs
@@ -14,7 +16,9 @@ from canopsis.api.rules.references import may_read
 from canopsis.core import budget
 from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.dry_run.stored_configuration import WINDOW
+from canopsis.core.entities import silence_rule
 from canopsis.core.notifications.recipients.address_masking import mask_addresses
+from canopsis.core.paging_effect.alert_inputs import AlertInputs
 from canopsis.core.paging_effect.comparison import compare_versions, needs_confirmation
 from canopsis.core.paging_effect.periods import coming_days
 from canopsis.core.paging_effect.preview import PAGING_KINDS
@@ -22,21 +26,30 @@ from canopsis.core.paging_effect.result import PagingEffect
 from canopsis.core.paging_effect.seen_alerts import collect_conditions
 from canopsis.core.paging_effect.versions import VersionPair
 from canopsis.store import paging_effect
+from canopsis.store.dry_run import read_entity
 
 
 def find_effect(call: Call, draft: ConfigDraft) -> PagingEffect | None:
     """Return what a draft does to paging, or None if it changes nothing that paging depends on. Raises StoreError."""
-    if not draft.logins and not draft.successors and not any(map(_concerns_paging, draft.items.items())):
+    changes_rules = bool(draft.logins or draft.successors) or any(map(_concerns_paging, draft.items.items()))
+    if not changes_rules and not draft.entities:
         return None
     # Stored rules must load, however long that takes. The draft has been validated within the request's limit.
     with budget.unlimited():
-        versions = VersionPair(call.ask(read_configuration, coming_days(call.now)), draft)
+        versions = VersionPair(call.ask(read_configuration, coming_days(call.now), PAGING_KINDS), draft)
     scope = call.site.roles.reach(cast(Identity, call.identity), "alarms:read", "notifications:read")
-    seen = call.ask(paging_effect.read_seen_alerts, collect_conditions(versions), scope, call.now)
+    only = () if changes_rules else draft.entities.keys()
+    seen = call.ask(paging_effect.read_seen_alerts, collect_conditions(versions), scope, call.now, only)
+    watched = []
+    if draft.changes_any(silence_rule.KIND.name):
+        rule_ids = versions.stored.list_ids(silence_rule.KIND.name)
+        watched = call.ask(paging_effect.read_watched_entities, rule_ids, scope)
 
-    effect = compare_versions(versions, seen.alerts)
+    inputs = AlertInputs(versions, cache(lambda entity_id: call.ask(read_entity, entity_id)))
+    alerts = chain(map(inputs.build_seen, seen.alerts), inputs.list_mapped(), inputs.list_silences(watched))
+    effect = compare_versions(versions, alerts)
     effect.alarms_checked = seen.alarm_count
-    effect.is_complete &= seen.is_complete
+    effect.is_complete &= seen.is_complete and len(watched) < paging_effect.MAX_WATCHED
     _remove_foreign_duties(call, effect, draft)
     if not may_see_addresses(call):
         _mask_addresses(effect)

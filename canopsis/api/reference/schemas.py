@@ -26,7 +26,7 @@ _NAME: Schema = {
     "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*[^\s\u0000-\u001f\u007f-\u009f][^\u0000-\u001f\u007f-\u009f]*$",
     "description": f"No control characters. It is trimmed, and shortened if it has more than {MAX_NAME} characters.",
 }
-_COMPUTED = ("entity_id", "extra", "warnings", "sent_timestamp", "late", "dated_on_receipt")
+_COMPUTED = ("entity_id", "extra", "warnings", "sent_timestamp", "before_filter", "late", "dated_on_receipt")
 _RESOURCE: Schema = {"anyOf": [_NAME, {"const": ""}, {"type": "null"}]}
 
 

@@ -103,6 +103,13 @@ class StoredConfiguration:
     def list_ids(self, kind: str) -> set[str]:
         return {document["id"] for document, _ in self.windows} if kind == WINDOW else set(self.documents.get(kind, ()))
 
+    def list_documents(self, kind: str, draft: ConfigDraft) -> list[Document]:
+        return list(draft.apply(kind, self.documents.get(kind, {})).values())
+
+    def parse_items(self, kind: ConfigKind[Any], draft: ConfigDraft) -> dict[str, Any]:
+        """Return the usable items of a kind as they are after a change, by id."""
+        return self._parse_usable(kind, draft.apply(kind.name, self.documents.get(kind.name, {})))
+
     def get_recipients(self, draft: ConfigDraft) -> Recipients:
         """Return the recipients as they are after a change."""
         recipients = {kind: dict(items) for kind, items in self._recipients.items()}
@@ -114,7 +121,7 @@ class StoredConfiguration:
 
     @cached_property
     def _recipients(self) -> Recipients:
-        return {kind.name: self._parse_usable(kind, self.documents.get(kind.name, {})) for kind in directory.KINDS}
+        return {kind.name: self.parse_items(kind, ConfigDraft()) for kind in directory.KINDS}
 
     @cached_property
     def _rules(self) -> dict[str, RuleSet[Any, Any]]:
@@ -151,11 +158,8 @@ class StoredConfiguration:
     ) -> RuleSet[Any, Any]:
         if kind.name == WINDOW:
             return self._compile_windows(draft)
-        tables = table.tables_of(self._list_documents(table.KIND.name, draft)) if kind.uses_tables else {}
-        return build_rule_set(kind, self._list_documents(kind.name, draft), tables, reusable)
-
-    def _list_documents(self, kind: str, draft: ConfigDraft) -> list[Document]:
-        return list(draft.apply(kind, self.documents.get(kind, {})).values())
+        tables = table.tables_of(self.list_documents(table.KIND.name, draft)) if kind.uses_tables else {}
+        return build_rule_set(kind, self.list_documents(kind.name, draft), tables, reusable)
 
     def _compile_windows(self, draft: ConfigDraft) -> Windows:
         versions = [

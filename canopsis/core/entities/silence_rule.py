@@ -8,7 +8,7 @@ from canopsis.core.entities.silence import SilenceTimeout
 from canopsis.core.facts import INFOS, KnownEntity, subject_of
 from canopsis.core.references.fields import TeamId
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import RuleKind
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.text import NAMES, is_name
@@ -59,3 +59,5 @@ KIND: RuleKind[SilenceRule, SilenceTimeout | None] = RuleKind(
     columns=("watch", "after"),
     pattern_fields={"pattern": _ENTITY_PATHS},
 )
+
+SilenceRules = RuleSet[SilenceRule, SilenceTimeout | None]

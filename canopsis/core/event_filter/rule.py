@@ -9,6 +9,7 @@ import msgspec
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.event_filter.actions import Action
 from canopsis.core.event_filter.draft import EventDraft, Target
+from canopsis.core.event_filter.replaced_values import record_replaced
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events.event import Event, event_type, to_document
 from canopsis.core.facts import INFOS, UNKNOWN, KnownEntity, fields_of
@@ -176,10 +177,12 @@ def apply_filters(filters: Filters, event: Event, now: float, known: KnownEntity
             verdict.dropped = result.outcome == "drop"
             if verdict.dropped:
                 verdict.reason = result.failure or rule.rule.description or f"type {result.type}"
-            return verdict
+            break
         if result.event is not before:
             matching = filters.matching(with_facts(result.event, known), now, rule.place)
         rule = next(matching, None)
+    if verdict.event is not event:
+        verdict.event = record_replaced(event, verdict.event)
     return verdict
 
 

@@ -10,7 +10,7 @@ import msgspec
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.subject import SourceType
 
-COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
+COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by", "before_filter"})
 """The event fields that only Canopsis sets, never a source."""
 
 PROVE_CONNECTOR = "canopsis-prove"
@@ -30,6 +30,7 @@ class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_t
         warnings: Descriptions of the input values that were corrected or dropped.
         sent_timestamp: The timestamp that the source sent, if it was implausible and replaced.
         moved_by: The event filter rule that redirected the event to another entity.
+        before_filter: The names, state, tags, team and priority that the event filter has replaced, by field.
     """
 
     connector: str
@@ -49,6 +50,7 @@ class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_t
     warnings: list[str] = msgspec.field(default_factory=list)
     sent_timestamp: float | None = None
     moved_by: str = ""
+    before_filter: dict[str, Any] | None = None
 
 
 class Action(Event):

@@ -12,7 +12,7 @@ from canopsis.core.alarms import delay_rule
 from canopsis.core.alarms.paging_history import NEVER, AlertSpan
 from canopsis.core.dry_run.simulation import Simulation
 from canopsis.core.dry_run.timeline import MAX_OPEN_ENDED_MOMENTS
-from canopsis.core.dry_run.worker import ReadEntity, SimulatedWorker, StoredEntity
+from canopsis.core.dry_run.worker import SimulatedWorker
 from canopsis.core.event_filter import rule as filter_rule
 from canopsis.core.event_types.check import Check
 from canopsis.core.notifications import rule as notification_rule
@@ -20,12 +20,12 @@ from canopsis.core.notifications.paging.log import OWN_NOTIFIER, LogEntry
 from canopsis.core.notifications.recipients.receiver import KIND as RECEIVER_KIND
 from canopsis.core.notifications.recipients.receiver import find_receiver
 from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.paging_effect.alert_inputs import AlertInput, TriedAlert
 from canopsis.core.paging_effect.periods import coming_days, join_touching, list_hours, split_span, summarize
 from canopsis.core.paging_effect.result import MAX_NAMES, AlertRoutingChange, PagedRecipient, UncoveredHours
-from canopsis.core.paging_effect.seen_alerts import AlarmGroup, SeenAlert, undo_filters
+from canopsis.core.paging_effect.seen_alerts import AlarmGroup
 from canopsis.core.paging_effect.versions import ConfigVersion, VersionPair
 from canopsis.core.references.fields import CONTACT, TEAM
-from canopsis.core.rules import table
 from canopsis.core.schedules.schedule import Period
 
 _MARGIN = 60.0
@@ -91,7 +91,6 @@ class AlertComparison:
     def __init__(self, versions: VersionPair) -> None:
         self._versions = versions
         self._span = coming_days(versions.now)
-        self._changes_filters = versions.draft.changes_any(filter_rule.KIND.name, table.KIND.name)
         self._filter_hours = list(self._list_filter_hours())
         self._filter_times = [pieces[0].start for pieces in split_span(self._span, self._filter_hours).values()]
         self._differences: dict[Hashable, _Difference | None] = {}
@@ -106,20 +105,16 @@ class AlertComparison:
                     if (kind.name, rule.id) in self._versions.changed:
                         yield list_hours(rule.schedule, self._span)
 
-    def add(self, alert: SeenAlert) -> None:
-        before, after = self._versions.before, self._versions.after
-        if self._changes_filters:
-            check = undo_filters(alert.check, before.configuration.filters, alert.entity.facts, self._span.start)
-            alert = SeenAlert(group=alert.group, check=check, entity=alert.entity)
-        old = tuple(_find_route(before, alert, at) for at in self._filter_times)
-        new = tuple(_find_route(after, alert, at) for at in self._filter_times)
+    def add(self, alert: TriedAlert) -> None:
+        old = tuple(_find_route(self._versions.before, alert.before, at) for at in self._filter_times)
+        new = tuple(_find_route(self._versions.after, alert.after, at) for at in self._filter_times)
         if (old, new) not in self._differences:
             self._differences[old, new] = self._compare(alert, old, new)
         if difference := self._differences[old, new]:
             affected = self._affected.setdefault(difference, _AffectedAlerts())
             affected.groups[alert.group.alarm_id] = alert.group
-            affected.states.add(alert.check.state)
-            affected.teams.add(alert.check.alert_team or alert.entity.facts.team)
+            affected.states.add(alert.state)
+            affected.teams.add(alert.team)
 
     def list_changes(self) -> list[AlertRoutingChange]:
         """Return the changes, with those that lose a recipient first, and then by their number of alarms."""
@@ -141,7 +136,7 @@ class AlertComparison:
             changes.append(change)
         return sorted(changes, key=lambda change: (not change.is_loss, -change.alarms, change.names))
 
-    def _compare(self, alert: SeenAlert, old: Sequence[_Route], new: Sequence[_Route]) -> _Difference | None:
+    def _compare(self, alert: TriedAlert, old: Sequence[_Route], new: Sequence[_Route]) -> _Difference | None:
         """Return how an alert's recipients change in the coming days. A loss of recipients takes precedence."""
         versions = self._versions
         applying = {pair for route in old for pair in route.rules}
@@ -154,8 +149,8 @@ class AlertComparison:
         hours = [*self._list_rule_hours(versions.before, old), *self._list_rule_hours(versions.after, new)]
         outcomes = [
             _Outcome(
-                before=_list_pages(versions.before, alert, old, periods[0].start),
-                after=_list_pages(versions.after, alert, new, periods[0].start),
+                before=_list_pages(versions.before, alert.before, old, periods[0].start),
+                after=_list_pages(versions.after, alert.after, new, periods[0].start),
                 periods=periods,
             )
             for periods in split_span(self._span, [*self._filter_hours, *hours]).values()
@@ -204,14 +199,11 @@ def _send_again(check: Check, at: float) -> Check:
     )
 
 
-def _read_entity_of(alert: SeenAlert) -> ReadEntity:
-    # The attributes that the alarm has copied already include those of its host.
-    return lambda entity_id: alert.entity if entity_id == alert.check.entity_id else StoredEntity()
-
-
-def _find_route(version: ConfigVersion, alert: SeenAlert, at: float) -> _Route:
+def _find_route(version: ConfigVersion, alert: AlertInput, at: float) -> _Route:
+    if alert.check is None:
+        return _Route()
     budget.spend(_STEPS_PER_ALERT)
-    worker = SimulatedWorker(version.configuration, _read_entity_of(alert))
+    worker = SimulatedWorker(version.configuration, alert.read_entity)
     histories = [update.alarm.paging for update in worker.receive(_send_again(alert.check, at), at)]
     spans: list[AlertSpan] = [own.spans[-1] for history in histories if history for own in history.alerts]
     if not spans:
@@ -221,17 +213,17 @@ def _find_route(version: ConfigVersion, alert: SeenAlert, at: float) -> _Route:
     return _Route(spans[0].state, rules, NEVER if muted_until >= NEVER else muted_until - at)
 
 
-def _list_pages(version: ConfigVersion, alert: SeenAlert, routes: Sequence[_Route], at: float) -> list[_Page]:
+def _list_pages(version: ConfigVersion, alert: AlertInput, routes: Sequence[_Route], at: float) -> list[_Page]:
     """Return the first page of each recipient, for an alert that begins at a time and that nobody acknowledges."""
     # A rule outside its hours pages only when they begin. That does not count for this time.
     rules = {rule_id: version.rules[rule_id] for route in routes for rule_id, _ in route.rules}
     active = {rule_id: rule for rule_id, rule in rules.items() if rule.is_active(at)}
-    if not active:
+    if not active or alert.check is None:
         return []
     delay = max((route.muted_for for route in routes if route.muted_for < NEVER), default=0.0)
     stop = at + delay + max(rule.act.after + sum(rule.act.escalate) for rule in active.values()) + _MARGIN
 
-    simulation = Simulation(version.configuration, _read_entity_of(alert), at)
+    simulation = Simulation(version.configuration, alert.read_entity, at)
     simulation.receive(_send_again(alert.check, at))
     pages: dict[str, _Page] = {}
     for _ in range(MAX_OPEN_ENDED_MOMENTS):

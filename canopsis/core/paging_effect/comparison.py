@@ -5,13 +5,13 @@ from collections.abc import Iterable
 from canopsis.core import budget
 from canopsis.core.paging_effect import duty_changes
 from canopsis.core.paging_effect.alert_changes import AlertComparison
+from canopsis.core.paging_effect.alert_inputs import TriedAlert
 from canopsis.core.paging_effect.result import PagingEffect
-from canopsis.core.paging_effect.seen_alerts import SeenAlert
 from canopsis.core.paging_effect.versions import VersionPair
 from canopsis.errors import InputError
 
 
-def compare_versions(versions: VersionPair, alerts: Iterable[SeenAlert]) -> PagingEffect:
+def compare_versions(versions: VersionPair, alerts: Iterable[TriedAlert]) -> PagingEffect:
     """Return the effect of a change. If the work budget runs out, return a partial result marked as incomplete."""
     effect = PagingEffect()
     comparison = None

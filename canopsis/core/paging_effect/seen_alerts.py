@@ -10,9 +10,14 @@ from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.labels import SENT_LABELS, labels_by_name
 from canopsis.core.alarms.worst_state import STATE_STEPS
+from canopsis.core.business_services import business_service
+from canopsis.core.business_services.business_service import BusinessService, entity_id_of
 from canopsis.core.dry_run import stored_alarms
+from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.dry_run.worker import StoredEntity
-from canopsis.core.event_filter.rule import Filters, apply_filters
+from canopsis.core.event_filter import rule as filter_rule
+from canopsis.core.event_filter.replaced_values import restore_replaced
+from canopsis.core.event_filter.rule import FilterRule, Filters, apply_filters
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 from canopsis.core.facts import INFOS, KnownEntity
@@ -128,7 +133,47 @@ def collect_conditions(versions: VersionPair) -> dict[str, FieldConditions]:
     if keys := set(_list_changed_rows(versions)):
         conditions_on("component").values |= keys
         conditions_on("resource").values |= keys
+    # An alarm does not show whether a filter has replaced its names, its state or its tags.
+    if versions.draft.entities or _edits_replacing_filter(versions):
+        conditions_on("entity_id").tells_all_apart = True
+    for name, condition in _list_member_conditions(versions):
+        conditions_on(name).add(condition)
     return by_field
+
+
+def _edits_replacing_filter(versions: VersionPair) -> bool:
+    filters = versions.before.configuration.filters.rules
+    return any(
+        (filter_rule.KIND.name, loaded.id) in versions.changed and _may_replace(loaded.rule) for loaded in filters
+    )
+
+
+def _may_replace(rule: FilterRule) -> bool:
+    """Whether a filter can rename an event, set its state or take a tag from it."""
+    for action in rule.actions:
+        fields = getattr(action, "fields", None)
+        if fields == {}:
+            return True  # It writes whatever groups or columns there are.
+        targets = {getattr(action, "field", ""), *(fields or {}).values()}
+        if getattr(action, "remove", None) or not targets.isdisjoint(("state", "tags")):
+            return True
+    return rule.type == "change_entity"
+
+
+def _list_member_conditions(versions: VersionPair) -> Iterator[tuple[str, object]]:
+    """Yield the conditions that set the alarms of the edited business services and of their members apart."""
+    kind = business_service.KIND
+    if not versions.draft.changes_any(kind.name):
+        return
+    for draft in (ConfigDraft(), versions.draft):
+        services: Iterable[BusinessService] = versions.stored.parse_items(kind, draft).values()
+        for service in (service for service in services if (kind.name, service.id) in versions.changed):
+            listed = [entity_id_of(member.entity) for member in service.members if member.entity]
+            yield "entity_id", {"$in": [service.entity_id, *listed]}
+            yield "resource", service.id + business_service.BUDGET_SUFFIX
+            yield "business_services", {"$in": [service.id, *service.children()]}
+            for path, condition in (pair for member in service.members for pair in _list_conditions(member.pattern)):
+                yield ("entity_tags" if path == "tags" else path), condition
 
 
 def _list_conditions(selector: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
@@ -199,11 +244,12 @@ def rebuild_checks(alarm: Alarm, logged: Mapping[str, Sequence[Event]], now: flo
 
 
 def undo_filters(check: Check, filters: Filters, facts: KnownEntity, now: float) -> Check:
-    """Remove the tags, the team and the priority that the event filter would add again.
+    """Restore what the event filter has replaced, and remove the tags, team and priority that it would add again.
 
-    A site stores an event only after the filter. Without this, deleting a rule that adds a tag would seem harmless.
+    A site stores an event only after the filter. Without this, deleting a rule would seem harmless.
     """
-    check = structs.replace(check, moved_by="")
+    replaced = check.before_filter or {}
+    check = restore_replaced(check)
 
     def filter_again(candidate: Check) -> Event:
         result = apply_filters(filters, candidate, now, facts)
@@ -211,11 +257,11 @@ def undo_filters(check: Check, filters: Filters, facts: KnownEntity, now: float)
 
     if filter_again(check) is check:
         return check
-    for tag in list(check.tags):
+    for tag in () if "tags" in replaced else list(check.tags):
         without_tag = structs.replace(check, tags=[other for other in check.tags if other != tag])
         if tag in filter_again(without_tag).tags:
             check = without_tag
-    for name in ("alert_team", "alert_priority"):
+    for name in sorted({"alert_team", "alert_priority"} - replaced.keys()):
         without_field = structs.replace(check, **{name: ""})
         if getattr(filter_again(without_field), name) == getattr(check, name):
             check = without_field

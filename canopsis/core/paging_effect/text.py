@@ -19,7 +19,7 @@ _NOUNS = {"rota": "rota", "team": "team", "notification-rule": "rule"}
 
 def describe_effect(effect: PagingEffect) -> Iterator[str]:
     """Yield the lines of text. Those about a loss begin with an exclamation mark. A new site may have none."""
-    if effect.is_complete and not (effect.alarms_checked or effect.on_call or effect.gaps):
+    if effect.is_complete and not (effect.alarms_checked or effect.on_call or effect.gaps or effect.alerts):
         return
     if effect.on_call:
         yield "On call now:"
@@ -46,7 +46,7 @@ def describe_effect(effect: PagingEffect) -> Iterator[str]:
 
     if not effect.is_complete:
         yield "There was too much to check, so more alerts or hours may be affected."
-    elif not effect.alarms_checked:
+    elif not effect.alarms_checked and not effect.alerts:
         yield f"No alerts were tried, because there are no alarms from the last {HISTORY_DAYS} days."
     elif not effect.alerts:
         yield f"No alert of the last {HISTORY_DAYS} days changes hands ({counted(effect.alarms_checked, 'alarm')})."
@@ -54,7 +54,8 @@ def describe_effect(effect: PagingEffect) -> Iterator[str]:
 
 def _describe_alerts(change: AlertRoutingChange) -> Iterator[str]:
     names = ", ".join(change.names) + (" and more" if change.has_more_names else "")
-    details = [", ".join(STATES[state] for state in change.states), counted(change.alarms, "alarm")]
+    details = [", ".join(STATES[state] for state in change.states)]
+    details += [counted(change.alarms, "alarm")] if change.alarms else []
     details += [f"team {', '.join(change.teams)}"] if change.teams else []
     yield _format_line("  ! " if change.is_loss else "    ", f"{names} ({'; '.join(details)})")
     yield _format_line("      ", f"{_format_recipients(change.before)} → {_format_recipients(change.after)}")

@@ -56,10 +56,9 @@ class VersionPair:
         # A window that ends is planned work, and would only hide what the change does afterwards.
         ending = {key: None for key, item in draft.items.items() if key[0] == WINDOW and item and item.get("stop")}
         self.draft = replace(draft, items={**draft.items, **ending})
-        edited_windows = [(item, period) for item, period in stored.windows if (WINDOW, item["id"]) in draft.items]
-        self.stored = replace(
-            stored, windows=[(item, period) for item, period in edited_windows if not item.get("stop")]
-        )
+        endless = [(item, period) for item, period in stored.windows if not item.get("stop")]
+        edited = [(item, period) for item, period in endless if (WINDOW, item["id"]) in draft.items]
+        self.stored = replace(stored, windows=edited)
         self.now = stored.span.start
         self.changed = draft.items.keys()
 

@@ -172,7 +172,7 @@ class SilenceMonitor:
             return (learnt if document.get("enabled", True) else None), ""
 
         # Patterns do not see the team that a rule gave, or a rule could undo its own match.
-        own = document | {"team": None} if _has_rule_team(document) else document
+        own = document | {"team": None} if entity_timers.has_rule_team(document) else document
         known = entities.facts_of(name, {name: own} | _host_in(stored, name))
         if not known.enabled:
             return None, ""
@@ -189,7 +189,7 @@ class SilenceMonitor:
         current = document.get("team") or ""
         came_with_a_call = document["_id"] in self._heartbeats and current == team
         is_pinned = "team" in document.get("pinned", ())
-        has_own_team = is_pinned or (current and not _has_rule_team(document) and not came_with_a_call)
+        has_own_team = is_pinned or (current and not entity_timers.has_rule_team(document) and not came_with_a_call)
         wanted = {"rule_team": None} if has_own_team else {"team": team or None, "rule_team": team or None}
         return {name: value for name, value in wanted.items() if value != (document.get(name) or None)}
 
@@ -197,11 +197,6 @@ class SilenceMonitor:
 def _host_in(stored: Mapping[str, Document], entity_id: str) -> dict[str, Document]:
     host = host_of(entity_id) or ""
     return {host: stored[host]} if host in stored else {}
-
-
-def _has_rule_team(document: Document) -> bool:
-    is_pinned = "team" in document.get("pinned", ())
-    return "rule_team" in document and document.get("team") == document["rule_team"] and not is_pinned
 
 
 def _habit(document: Document, awake_since: float) -> SendingPattern | None:

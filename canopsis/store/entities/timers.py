@@ -70,6 +70,12 @@ def progress_update(fields: Document) -> Writes:
     return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
 
+def has_rule_team(document: Document) -> bool:
+    """Whether an entity has its team from a silence rule or a heartbeat."""
+    is_pinned = "team" in document.get("pinned", ())
+    return "rule_team" in document and document.get("team") == document["rule_team"] and not is_pinned
+
+
 def find_due(db: Store, now: float, limit: int) -> list[Document]:
     """Return the entities whose timer is due, earliest first. Raises StoreError."""
     wanted = {"wake_at": {"$gt": 0, "$lte": now}}

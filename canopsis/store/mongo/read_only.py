@@ -29,9 +29,7 @@ class _ReadOnly:
 
     def aggregate(self, pipeline: Sequence[Document], **options: Any) -> object:  # noqa: ANN401 - those of pymongo
         if stages := _WRITING_STAGES.intersection(name for stage in pipeline for name in stage):
-            raise ReadOnlyError(
-                f"{self._target.name}: {min(stages)} is not allowed in a request that only reads"
-            )
+            raise ReadOnlyError(f"{self._target.name}: {min(stages)} is not allowed in a request that only reads")
         return self._target.aggregate(pipeline, **options)
 
 

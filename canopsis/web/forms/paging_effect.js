@@ -143,7 +143,7 @@ export function LivePagingEffect({ buildRequest, drafts }) {
 
 /** @param {Effect | null | undefined} effect */
 function hasContent(effect) {
-  return Boolean(effect && (!effect.is_complete || effect.alarms_checked || effect.on_call.length || effect.gaps.length));
+  return Boolean(effect && (!effect.is_complete || effect.alarms_checked || effect.on_call.length || effect.gaps.length || effect.alerts.length));
 }
 
 /** @param {{effect: Effect | null | undefined}} props */
@@ -204,7 +204,8 @@ function describeRecipient({ name, delay, is_fallback: isFallback }) {
 
 /** @param {AlertChange} change */
 function describeAlerts(change) {
-  const details = [t("Alarms: {count}", { count: number(change.alarms) }), ...change.teams.map((name) => t("Team {name}", { name }))];
+  const alarms = change.alarms ? [t("Alarms: {count}", { count: number(change.alarms) })] : [];
+  const details = [...alarms, ...change.teams.map((name) => t("Team {name}", { name }))];
   return html`${change.states.map((state) => html`<${State} state=${state} short=${true} /> `)}
     <b>${change.names.join(", ")}${change.has_more_names && ", …"}</b> <small>${details.join(" · ")}</small>
     <p>${joinNames(change.before.map(describeRecipient))} → <b>${joinNames(change.after.map(describeRecipient))}</b></p>

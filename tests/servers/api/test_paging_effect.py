@@ -11,12 +11,14 @@ from msgspec import to_builtins
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.http.call import Call
 from canopsis.cli import config as command
+from canopsis.core.business_services.business_service import SOURCE
 from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.dry_run.scenario import SampleAlert
 from canopsis.core.paging_effect import text
 from canopsis.core.paging_effect.periods import coming_days
 from canopsis.core.paging_effect.seen_alerts import collect_conditions
 from canopsis.core.paging_effect.versions import VersionPair
-from canopsis.store import alarms, dry_run, paging_effect, rules
+from canopsis.store import alarms, dry_run, entities, paging_effect, rules
 from canopsis.store.access import audit, users
 from canopsis.store.history import event_log
 from tests.support.clocked import Clocked
@@ -58,6 +60,7 @@ def documents(web, site_db):
 
 @pytest.fixture(autouse=True)
 def _site(site_db, documents):
+    site_db[entities.COLLECTION].delete_many({})
     for name, stored in documents.items():
         site_db[name].delete_many({})
         site_db[name].insert_many(stored)
@@ -206,6 +209,93 @@ def test_deleting_the_filter_that_adds_the_routing_tag_is_a_loss(web, site_db):
     assert changes(preview(web, "DELETE", "event-filters/tag")) == ["!Cart: Ann > nobody"]
 
 
+@pytest.mark.parametrize(
+    ("labels", "rule"),
+    [
+        pytest.param({"instance": "shop1"}, {"type": "change_entity", "component": "shop"}, id="name"),
+        pytest.param(
+            {"instance": "shop", "severity": "warning"},
+            {"type": "enrich", "actions": [{"type": "set", "field": "state", "value": 2}]},
+            id="state",
+        ),
+        pytest.param(
+            {"instance": "shop", "env": "lab"},
+            {"type": "enrich", "actions": [{"type": "tags", "remove": ["env:lab"]}]},
+            id="removed tag",
+        ),
+    ],
+)
+def test_deleting_a_filter_that_replaces_what_a_rule_reads_is_a_loss(web, site_db, labels, rule):
+    pattern = {"component": "shop", "state": 2, "tags": {"$ne": "env:lab"}}
+    paging = WEB_RULE | {"id": "shop", "pattern": pattern, "to": ["contact:eve"]}
+    replacing = rule | {"kind": "event-filter", "id": "fix", "pattern": {"component": labels["instance"]}}
+    assert send(web, "apply", [paging, replacing]).refused == []
+    # The newer alarm looks the same, but does not depend on the filter.
+    store_alarms(site_db, [labels | {"alertname": "Cart"}], time.time() - 2 * DAY)
+    store_alarms(site_db, [{"alertname": "Other", "instance": "shop"}], time.time() - DAY)
+    assert changes(preview(web, "DELETE", "event-filters/fix")) == ["!Cart: Eve > nobody"]
+
+
+@pytest.mark.parametrize(
+    ("method", "body", "expected"),
+    [
+        ("PATCH", {"team": None}, ["!Disk: Bob > nobody"]),
+        ("PATCH", {"tags": ["route:web"]}, ["Disk: Bob > Ann+Bob"]),
+        ("PATCH", {"enabled": False}, ["!Disk: Bob > nobody"]),
+        ("PATCH", {"infos": {"rack": "7"}}, []),
+        ("DELETE", None, ["!Disk: Bob > nobody"]),
+    ],
+)
+def test_the_edit_of_a_host_shows_what_happens_to_the_alerts_of_its_services(web, site_db, method, body, expected):
+    assert web.post("/api/v1/entities", {"component": "db7", "team": "dba"}, "admin").status == 201
+    store_alarms(site_db, [{"alertname": "Disk", "instance": host} for host in ("db7", "db8")], time.time() - DAY)
+    stored = list(site_db[entities.COLLECTION].find())
+    assert changes(preview(web, method, "entities/component:db7", body)) == expected
+    assert list(site_db[entities.COLLECTION].find()) == stored
+
+
+def test_a_member_that_leaves_a_business_service_loses_the_rule_of_that_service(web, site_db):
+    shop = {"kind": "business-service", "id": "shop", "members": [{"pattern": {"component": {"$like": "app*"}}}]}
+    rule = WEB_RULE | {"id": "shop", "pattern": {"business_services": "shop"}, "to": ["contact:eve"]}
+    assert send(web, "apply", [shop, rule]).refused == []
+    store_alarms(site_db, [{"alertname": f"Job{n}", "instance": f"app{n}"} for n in range(3)], time.time() - DAY)
+    fewer = shop | {"members": [{"entity": "app0/Job0"}, {"entity": "app2/Job2"}]}
+    assert changes(plan(web, fewer)) == ["!Job1: Eve > nobody"]
+
+
+def test_a_business_service_without_its_team_pages_nobody(web, site_db):
+    shop = {"kind": "business-service", "id": "shop", "members": [{"entity": "app1"}], "team": "dba"}
+    assert send(web, "apply", [shop]).refused == []
+    store_alarms(site_db, [SampleAlert(event=SOURCE | {"resource": "shop", "state": 2, "team": "dba"})], time.time())
+    assert changes(plan(web, shop | {"team": ""})) == ["!shop: Bob > nobody"]
+    assert changes(preview(web, "DELETE", "business-services/shop")) == ["!shop: Bob > nobody"]
+
+
+def test_a_mapper_is_tried_on_the_payloads_of_the_tests_that_it_had(web):
+    test = {"payload": {"host": "ups1", "owner": "dba"}, "events": [{"component": "ups1"}]}
+    mapped = {"component": "{{ host }}", "resource": "Battery", "state": 2}
+    mapper = {"kind": "mapper", "id": "ups", "pattern": {"host": {"$exists": True}}, "tests": [test]}
+    assert send(web, "apply", [mapper | {"fields": mapped | {"alert_team": "{{ owner }}"}}]).refused == []
+    assert changes(plan(web, mapper | {"fields": mapped})) == ["!Battery: Bob > nobody"]
+    assert changes(preview(web, "DELETE", "mappers/ups")) == ["!Battery: Bob > nobody"]
+
+
+def test_a_host_that_no_silence_rule_watches_any_more_loses_its_page(web, site_db):
+    rule = {
+        "kind": "silence-rule",
+        "id": "up",
+        "pattern": {"component": {"$like": "db*"}},
+        "after": "5m",
+        "team": "dba",
+    }
+    assert send(web, "apply", [rule]).refused == []
+    watch = {"watch": {"after": 300, "state": 2, "rule": "up"}, "team": "dba", "rule_team": "dba", "type": "component"}
+    site_db[entities.COLLECTION].insert_many({"_id": f"component:{host}"} | watch for host in ("db1", "db2"))
+    assert changes(plan(web, rule | {"after": "10m"})) == []
+    assert changes(plan(web, rule | {"pattern": {"component": "db1"}})) == ["!db2: Bob > nobody"]
+    assert changes(plan(web, rule | {"team": ""})) == ["!db1+db2: Bob > nobody"]
+
+
 def test_one_row_of_a_lookup_table_moves_only_its_host(web, site_db):
     table = {"kind": "table", "id": "owners", "rows": {f"app{number}": {"team": "dba"} for number in range(9)}}
     lookup = {"type": "lookup", "table": "owners", "key": "{{ component }}", "fields": {"team": "alert_team"}}
@@ -322,10 +412,10 @@ def test_a_handler_that_does_not_stop_cannot_write_in_a_preview(mongodb, store, 
     with closing(MongoDatabase(replace(mongodb.settings(), database=store.name))) as database:
         site = Clocked(database, store, time.time())
         monkeypatch.setattr(Call, "stop_if_preview", lambda _call, _build_draft: None)
-        request = {"method": "PUT", "path": "/api/v1/teams/dba", "body": {"name": "Databases"}}
+        request = {"method": "PUT", "path": "/api/v1/tables/racks", "body": {"rows": {"db1": {"rack": "7"}}}}
         headers = {"X-Canopsis-Authkey": key_of("admin")}
         assert site.client.post("/api/v1/paging-effect", json=request, headers=headers).status_code == 500
-        assert site.data("GET", "/teams") == []
+        assert site.data("GET", "/tables") == []
 
 
 def test_replacing_a_team_hands_its_alerts_over(web):
@@ -357,7 +447,7 @@ def test_a_preview_needs_the_rights_of_its_request_and_reports_its_errors(web):
 
 def test_the_operations_of_every_kind_that_pages_can_be_previewed():
     marked = {path for path, methods in DOCUMENT["paths"].items() if methods.get("delete", {}).get("x-paging-effect")}
-    kinds = "notification-rules rotas teams contacts receivers event-filters tables delay-rules"
+    kinds = "notification-rules rotas teams contacts receivers event-filters tables delay-rules mappers silence-rules"
     assert {f"/api/v1/{kind}/{{rule_id}}" for kind in (*kinds.split(), "notification-settings")} <= marked
 
 
