@@ -88,14 +88,18 @@ class Imported:
         return [(step.after, step.to) for step in (rule, *rule.escalate)]
 
 
-@pytest.fixture
-def service(monkeypatch):
+@pytest.fixture(autouse=True)
+def _fixed_clock(monkeypatch):
     class FixedClock(datetime):
         @classmethod
         def now(cls, tz=None) -> datetime:
             return NOW.astimezone(tz)
 
     monkeypatch.setattr(move_in, "datetime", FixedClock)
+
+
+@pytest.fixture
+def service(monkeypatch):
     monkeypatch.setenv(move_in.TOKEN_VARIABLE, "s3cret")
     handler = type("Handler", (MockService,), {"routes": {}, "failures": [], "tokens": set()})
     with HTTPServer(("127.0.0.1", 0), handler) as server:
