@@ -143,7 +143,9 @@ export function LivePagingEffect({ buildRequest, drafts }) {
 
 /** @param {Effect | null | undefined} effect */
 function hasContent(effect) {
-  return Boolean(effect && (!effect.is_complete || effect.alarms_checked || effect.on_call.length || effect.gaps.length || effect.alerts.length));
+  return Boolean(
+    effect && (!effect.is_complete || effect.alarms_checked || effect.on_call.length || effect.gaps.length || effect.alerts.length),
+  );
 }
 
 /** @param {{effect: Effect | null | undefined}} props */
