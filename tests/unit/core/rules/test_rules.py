@@ -47,7 +47,7 @@ REFUSED = [
     (rule(type="change_entity"), "component", "one of component"),
     (enrich(type="nope"), "actions[0].type", "set, append, remove, copy, template, regex, tags, lookup"),
     (enrich(type="set", field="component", value="x"), "actions[0].field", "change_entity"),
-    (enrich(type="set", field="event_id", value="x"), "actions[0].field", "not entity_id"),
+    (enrich(type="set", field="event_id", value="x"), "actions[0].field", "not before_filter, entity_id"),
     (enrich(type="set", field="infos", value="x"), "actions[0].field", "infos.name"),
     (enrich(type="set", field="a..b", value="x"), "actions[0].field", "a field"),
     (enrich(type="set", field="$a", value="x"), "actions[0].field", "a field"),
