@@ -1,6 +1,7 @@
 """Merges what the escalations owe into one page for each subject and destination."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import takewhile
 
 from msgspec import structs
 
@@ -247,7 +248,7 @@ class _PageBuilder:
             context = structs.replace(context, occasion="problem", past=PastProblem(state, seconds))
         elif occasion == "problem" and self._new and escalation.request is None:
             context = self._explain_first_page(context)
-        elif occasion == "new_alerts" and thread and (reason := self._find_ended_mark(since=thread[-1].at)):
+        elif occasion == "new_alerts" and thread and (reason := self._find_ended_mark(thread)):
             context = structs.replace(context, occasion="resumed", resumed_after=reason)
         elif occasion == "new_followers":
             count = sum(len(member.alarms) for member in {problem.member for problem in self._new})
@@ -262,13 +263,18 @@ class _PageBuilder:
             context = structs.replace(context, next_at=next_at if labels else None, next_to=labels)
         return self._name_alerts(context)
 
-    def _find_ended_mark(self, *, since: float) -> str:
+    def _find_ended_mark(self, thread: Sequence[LogEntry]) -> str:
         """Return the acknowledgement or cancellation of the alarm that new evidence has ended, or an empty string.
 
         If the alarm was resolved meanwhile, return ``ok``: the news is that the problem is back.
         """
+        since = thread[-1].at
         if since < self.about.history.reopened_at:
             return "ok"
+        # The destination's own alerts can have been acknowledged without the whole alarm.
+        since_last_page = takewhile(lambda entry: entry.kind == "update", reversed(thread))
+        if any("ack" in entry.happened for entry in since_last_page):
+            return "acknowledged"
         ended = (period.mute.reason for period in self.about.mute_periods if since <= period.end <= self._group.now)
         return next((reason for reason in ended if reason in ("acknowledged", "cancelled")), "")
 

@@ -1,7 +1,7 @@
 """The messages that a decision produces, before they are written to the outbox."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -41,6 +41,7 @@ class OutgoingMessage:
         people: The display names of the contacts who are addressed together with this destination.
         related: The followers or the similar alarms that it is also about.
         steps: The entries of the alarm's timeline that it reports.
+        marks: The ``ack`` or ``snooze`` to show, if that covers the destination's alerts but not the whole alarm.
     """
 
     entry: LogEntry
@@ -48,6 +49,7 @@ class OutgoingMessage:
     people: tuple[str, ...] = ()
     related: Sequence[RelatedAlarm] = ()
     steps: Sequence[Mapping[str, Any]] = ()
+    marks: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
 
     def copy_to(self, channels: Iterable[str]) -> Iterator[OutgoingMessage]:
         """Yield a copy of a message to a person for each of these channels."""
@@ -70,6 +72,8 @@ class OutgoingMessage:
         ]
         kind = OPENED if OPENED in entry.happened else "resolved" if RESOLVED in entry.happened else "changed"
         snapshot = snapshot_alert(self._with_group(alarm))
+        for name, mark in self.marks.items():
+            snapshot[name] = {key: mark[key] for key in ("author", "message", "t", "until") if key in mark}
         for alert in firing_alerts(alarm) if context.alerts and len(alarm.alerts) > 1 else ():
             if alert.id == context.alerts[0]:
                 # The alarm may show another team's alert, or one that the recipient already knows.

@@ -1,13 +1,16 @@
 """Sends updates about an alarm, such as an acknowledgement or its resolution. Unlike pages, updates never escalate."""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 from msgspec import structs
 
+from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.alarms.paging_history import NEVER, AlertHistory, Happening
+from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.notifications.happenings import INFORMED, RESOLVED
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext, PastProblem
 from canopsis.core.notifications.paging import ladders
@@ -161,6 +164,9 @@ class Updater:
     # Actions
 
     def _report_happening(self, happening: Happening, subscriber: _Subscriber) -> Iterator[OutgoingMessage]:
+        if marks := self._find_marks_of_own_alerts(happening, subscriber):
+            steps = tuple(mark | {"type": kind} for kind, mark in marks.items())
+            happening = structs.replace(happening, words=tuple(marks), steps=steps)
         mutes = next((phase.mutes for phase in reversed(self._history.phases) if phase.at <= happening.at), ())
         if "snooze" not in happening.words and any(mute.reason == "snoozed" for mute in mutes):
             return
@@ -172,7 +178,35 @@ class Updater:
             words += [word for word in happening.words if word in _TAKING_OVER and word not in words]
         if words and (self._member.is_open or not self._is_unaware(subscriber)):
             rule = next((rule for rule in rules if not rule.on.isdisjoint(words)), None)
-            yield from self._send(subscriber, tuple(words), happening=happening, rule_id=rule.rule.id if rule else None)
+            rule_id = rule.rule.id if rule else None
+            for message in self._send(subscriber, tuple(words), happening=happening, rule_id=rule_id):
+                yield replace(message, marks=marks)
+
+    def _find_marks_of_own_alerts(self, happening: Happening, subscriber: _Subscriber) -> dict[str, dict[str, Any]]:
+        """Return the ``ack`` or ``snooze`` of a single alert, if it was the last that a destination is paged for.
+
+        For that destination it counts like one of the whole alarm. Its pager would otherwise go on ringing.
+        """
+        steps = {
+            kind: step for kind, name in ALERT_MARK_STEPS.items() for step in happening.steps if step["type"] == name
+        }
+        is_last_of_batch = all(
+            other.at != happening.at or other.rev <= happening.rev for other in self._history.happenings
+        )
+        if len(steps) != 1 or happening.mute or not is_last_of_batch:
+            return {}
+        [(kind, step)] = steps.items()
+        periods = []
+        for timeline in self._member.alarm.timelines:
+            if timeline.is_failing and self._is_responsible(subscriber, timeline):
+                running = [p for p in timeline.mutes if p.end == NEVER and p.mute.reason == OPERATOR_MARKS[kind]]
+                if not running:
+                    return {}
+                periods += running
+        last = max(periods, key=lambda period: period.start, default=None)
+        if last is None or last.start != happening.at:
+            return {}
+        return {kind: step | ({"until": last.mute.until} if kind == "snooze" else {})}
 
     def _must_learn_of_takeover(self, subscriber: _Subscriber, happening: Happening) -> bool:
         """Whether a destination must be notified of an acknowledgement or a snooze even if its rule omits those."""

@@ -216,3 +216,29 @@ def test_the_end_of_one_teams_alert_neither_repeats_nor_drops_the_resolution_of_
     site.wait(MINUTE)
     for team in (first, second):
         assert site.fire(team, 0, team=team) + site.wait(HOUR) == resolutions[team]
+
+
+@pytest.mark.parametrize(("action", "fields"), [("ack", {}), ("snooze", {"duration": 600})])
+def test_a_pager_stops_ringing_once_all_of_its_own_alerts_are_taken_over(action, fields):
+    site = Site(
+        rule(after=0, pattern={"tags": "team:ann"}),
+        rule("web", after=0, pattern={"tags": "team:web"}, to=["room"]),
+        repeating={"pager", "room"},
+    )
+    site.fire("orders", team="ann")
+    site.fire("stock", team="ann")
+    site.fire("mail", team="web")
+    site.wait(10 * MINUTE)
+    assert site.act(action, alert_fingerprint="orders", **fields) == []
+    assert site.act(action, alert_fingerprint="stock", **fields) == [f"a {action} > pager"]
+    assert site.last.alert[action]["author"] == "ann"
+    assert site.last.subject.startswith(f"ann {'acknowledged' if action == 'ack' else 'snoozed'}")
+
+
+def test_a_new_alert_ends_the_acknowledgement_that_a_pager_was_sent_for_its_own_alerts():
+    site = Site(rule(after=0, pattern={"tags": "team:ann"}), repeating={"pager"})
+    site.fire("orders", team="ann")
+    site.fire("mail", team="web")
+    site.act("ack", alert_fingerprint="orders")
+    site.fire("stock", team="ann")
+    assert (site.last.context.occasion, site.last.context.resumed_after) == ("resumed", "acknowledged")
