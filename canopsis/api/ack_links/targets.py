@@ -1,10 +1,12 @@
 """Finds the alerts that an action from a message covers: those whose escalation sent that message."""
 
 from collections.abc import Sequence
+from functools import partial
 
 from canopsis.api.http.call import Call
 from canopsis.api.notifications.decisions import decide_with_relatives
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Alert
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.notifications.messages.ack_links import AckLink
 from canopsis.core.notifications.paging.action_scope import Target, find_targets
 from canopsis.core.notifications.paging.decision import Decision
@@ -23,11 +25,15 @@ def find_link_targets(call: Call, link: AckLink, about: Sequence[Alarm]) -> dict
     targets: dict[str, list[Target]] = {}
     for alarm_id, page in pages.items():
         decision = by_history.get(page.history)
-        covered = [] if decision is None else find_targets(page, decision)
+        covered = [] if decision is None else find_targets(page, decision, partial(_read_alerts, call))
         if decision is not None and covered[:1] == [Target(alarm_id, None)]:
             covered += _list_unpaged_followers(alarm_id, decision)
         targets[alarm_id] = covered
     return targets
+
+
+def _read_alerts(call: Call, alarm_id: str) -> list[Alert]:
+    return [alert for alarm in call.ask(alarms.by_ids, [alarm_id]) for alert in firing_alerts(alarm)]
 
 
 def _find_pages(call: Call, link: AckLink, about: Sequence[Alarm]) -> dict[str, LogEntry]:

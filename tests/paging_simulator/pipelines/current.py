@@ -189,7 +189,8 @@ class Pipeline:
     def targets_of(self, message_id: str) -> list[Target]:
         entry = self._database.sent.get(message_id)
         alarm = self._simulation.alarms.by_id[self._simulation.outbox.by_id[message_id].message.alarm_id]
-        return find_targets(entry, self.decide_about(alarm)) if entry else []
+        alarms = self._simulation.alarms.by_id
+        return find_targets(entry, self.decide_about(alarm), lambda name: alarms[name].alerts) if entry else []
 
     def explain(self, alarm: Alarm):
         return why.explain(self.decide_about(alarm), alarm, self._simulation.outbox)

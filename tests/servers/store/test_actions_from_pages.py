@@ -95,6 +95,16 @@ def test_a_link_shows_and_ends_only_the_escalation_that_sent_it(site, fail, show
     assert {"second", "third"}.intersection(site.minutes(11)) == {"third"}
 
 
+@pytest.mark.parametrize(("mount", "is_covered"), [("/var", True), ("/home", False)])
+def test_a_link_covers_a_warning_that_pages_nobody_only_if_it_is_a_milder_twin(site, mount, is_covered):
+    for state, labels in ((2, {"mount": "/var", "severity": "critical"}), (1, {"mount": mount, "severity": "warning"})):
+        site.check(state, "web1", team="web", alert_fingerprint=labels["severity"], alert_labels=labels)
+    site.minutes(1)
+    assert site.post(site.link_of("ann")).status_code == 200
+    assert site.minutes(11) == []
+    assert bool(site.alarm("web1").get("ack")) is is_covered
+
+
 def test_a_link_that_does_not_know_its_message_stands_for_the_newest_page_to_its_destination(site):
     site.share_an_alarm()
     site.minutes(1)

@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     WARNING,
     Act,
     Host,
+    PageByHand,
     Report,
     Rota,
     Rule,
@@ -114,5 +115,74 @@ def test_a_new_rule_respects_the_earlier_cancellation_of_a_followers_cause():
         Act(at("11:46:49.534"), "sw1", "ack", on_cause=True, with_followers=True, duration=600),
         SaveRule(at("11:55:54.1"), Rule("rule1", to=("alarm:team", "ops-chat"))),
         rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+    )
+
+
+def test_an_acknowledgement_from_a_page_leaves_an_alert_that_only_a_later_rule_pages_for():
+    assert_guarantee_holds(
+        Report(
+            at("17:53:49.7"),
+            "sw1-h1/app2",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1", "cluster": "staging"},
+            started=at("17:53:49.7"),
+        ),
+        Report(
+            at("17:53:49.9"),
+            "sw1-h1/app2",
+            WARNING,
+            key="alert4",
+            format="alertmanager",
+            labels={"monitor": "staging", "severity": "warning", "priority": "P4", "cluster": "staging"},
+            started=at("17:53:49.9"),
+        ),
+        Act(at("17:59:11.798"), "sw1-h1/app2", "ack", from_page="web-chat"),
+        SaveRule(
+            at("18:08:49.3"),
+            Rule(
+                "rule2",
+                to=("rota:ops",),
+                after=120,
+                escalate=(Step(900, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+            ),
+        ),
+        rules=(Rule("rule1", to=("alarm:team",), label="severity:critical"),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+    )
+
+
+def test_the_link_for_an_ended_alert_does_not_snooze_another():
+    assert_guarantee_holds(
+        Report(
+            at("14:51:41.3"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        PageByHand(at("15:00:40.45"), "sw1-h1/app0"),
+        Report(at("15:04:21.2"), "sw1-h1/app0", WARNING),
+        Report(
+            at("15:07:48.1"),
+            "sw1-h1/app0",
+            OK,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Act(at("15:13:42.298"), "sw1-h1/app0", "snooze", duration=600, from_page="pager"),
+        SaveRule(at("15:14:18.3"), Rule("rule2", to=("alarm:team",))),
+        rules=(Rule("rule1", to=("pager",), label="severity:critical"),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
     )

@@ -1,16 +1,19 @@
 """Finds what an action from a page covers: only the alerts whose escalation sent that page."""
 
+from collections.abc import Callable, Collection, Sequence
 from typing import Literal, NamedTuple
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.alerts import firing_alerts, worst
+from canopsis.core.alarms.labels import differ_only_in_severity
 from canopsis.core.event_types.alerts import WITHOUT_KEY
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Member, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
 from canopsis.core.notifications.paging.problems import Problem, find_own_claim
+from canopsis.core.status import WEIGHTS
 
 
 class Target(NamedTuple):
@@ -26,8 +29,11 @@ class Target(NamedTuple):
     with_cause: bool = False
 
 
-def find_targets(page: LogEntry, decision: Decision) -> list[Target]:
-    """Return the open alarms that an acknowledgement or a snooze from a message acts on, its own alarm first."""
+def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str], Sequence[Alert]]) -> list[Target]:
+    """Return the open alarms that an acknowledgement or a snooze from a message acts on, its own alarm first.
+
+    ``read_alerts`` returns the firing alerts of an alarm by its id. Only an alarm that is covered in part needs it.
+    """
     about = next((member for member in decision.group.members if member.history.id == page.history), None)
     failing = [
         problem
@@ -44,10 +50,13 @@ def find_targets(page: LogEntry, decision: Decision) -> list[Target]:
         paged.setdefault(problem.member, set()).add(problem.timeline.alert)
 
     def list_alert_ids(alarm: TrackedAlarm, member: Member) -> tuple[str, ...] | None:
-        # If no other escalation has an alert of the alarm, those that page nobody are covered too.
-        if paged.get(member, set()) <= covered[member]:
-            return None
-        return tuple(alarm.history.alerts[index].id for index in sorted(covered[member]))
+        alerts = alarm.history.alerts
+        own = [alerts[index].id for index in sorted(covered[member])]
+        left = {index for index, alert in enumerate(alerts) if alert.spans[-1].state} - covered[member]
+        if unpaged := {alerts[index].id for index in left - paged.get(member, set())}:
+            own += _list_milder_twins(read_alerts(alarm.id), among=unpaged, of=own)
+        is_whole = paged.get(member, set()) <= covered[member] and unpaged.issubset(own)
+        return None if is_whole else tuple(own)
 
     targets = []
     if about is not None and about.is_open:
@@ -56,10 +65,11 @@ def find_targets(page: LogEntry, decision: Decision) -> list[Target]:
         # team has followers under it.
         is_by_hand = not any(claim.signature for claim in page.claims)
         has_no_escalation = not any(claim.rule in decision.group.rules and claim.signature for claim in page.claims)
-        if is_by_hand or not (about in paged or others):
-            covered[about] = paged.get(about, set())
-        elif has_no_escalation:
-            # Its rule has gone, so it stands for the alerts that it named.
+        pages_nobody = about not in paged and not others
+        if is_by_hand or (pages_nobody and covered):
+            covered[about] = set(range(len(about.history.alerts)))
+        elif has_no_escalation or pages_nobody:
+            # Its rule has gone or no longer matches, so it stands for the alerts that it named.
             named = page.mentions.get(about.alarm.entity_id, ())
             covered[about] = {index for index, alert in enumerate(about.history.alerts) if alert.id in named}
         covered |= {problem.member: paged[problem.member] for problem in others if has_no_escalation}
@@ -71,6 +81,20 @@ def find_targets(page: LogEntry, decision: Decision) -> list[Target]:
         with_cause = covers_cause and about is not None and member.phase.cause == about.alarm.id
         targets += [Target(alarm.id, list_alert_ids(alarm, member), with_cause) for alarm in member.alarms]
     return targets
+
+
+def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: Collection[str]) -> list[str]:
+    """Return the ids of the alerts that differ from one of some others only by a milder severity."""
+    worse = [alert for alert in alerts if alert.id in of]
+    return [
+        alert.id
+        for alert in alerts
+        if alert.id in among
+        if any(
+            WEIGHTS[alert.state] < WEIGHTS[other.state] and differ_only_in_severity(alert.labels, other.labels)
+            for other in worse
+        )
+    ]
 
 
 def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decision: Decision) -> bool:

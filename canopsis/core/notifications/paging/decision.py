@@ -236,8 +236,6 @@ def _was_muted_by_others(problem: Problem, mute: Mute, by_alarm: Mapping[Member,
         return not any((other.rule_id, other.owners) == (problem.rule_id, problem.owners) for other in of_cause)
     if mute.scope != "shared":
         return False
-    if mute.at < problem.matched_at:
-        return True  # Its rule did not page for it at that time.
     of_alarm = [other for other in by_alarm[problem.member] if other.member is problem.member]
     firing = [other for other in of_alarm if other.timeline.began_at <= mute.at <= other.timeline.break_at]
     own = {

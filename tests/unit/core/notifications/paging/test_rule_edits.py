@@ -51,12 +51,3 @@ def test_a_follower_escalates_only_if_it_still_matches_the_edited_rule(component
     site.check("sw")
     site.check(parent="sw")
     assert site.use(rule(after=0, pattern={"component": component}, **TO_BOSS)) + site.wait(15 * MINUTE) == sent
-
-
-def test_an_alert_that_paged_nobody_when_its_alarm_was_acknowledged_gets_a_page_once_a_rule_matches_it():
-    site = Site(rule(after=0))
-    site.check(alert_fingerprint="full")
-    site.check(state=1, alert_fingerprint="slow")
-    site.act("ack")
-    site.wait(HOUR)
-    assert site.use(rule(after=0), rule("warnings", after=0, pattern={"state": 1}, to=["room"])) == ["a opened > room"]
