@@ -3,7 +3,19 @@
 from dataclasses import replace
 
 from tests.paging_simulator.runner import simulate
-from tests.paging_simulator.scenario import CRITICAL, OK, WARNING, Act, Host, Report, Rule, Step
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Act,
+    Channel,
+    Host,
+    Outage,
+    Report,
+    Rule,
+    Step,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, build_day, list_pages
 
 RULES = (Rule("page", to=("pager",), repeat=86_400),)
@@ -114,4 +126,84 @@ def test_a_cancelled_alarm_opens_again_while_one_replica_reports_its_alert():
         Report(at("00:01:42"), "sw1/app", OK, key="a", format="alertmanager", replica="b", started=at("00:01:40")),
         Act(at("00:07:42.207"), "sw1/app", "cancel", on_cause=True),
         rules=(Rule("page", to=("pager",)),),
+    )
+
+
+def test_nobody_gets_a_second_resolution_after_the_end_of_their_own_alert():
+    assert_guarantee_holds(
+        Outage(at("12:07:49"), at("12:09:25"), "ops-chat", True),
+        Report(
+            at("12:07:58.6"),
+            "sw2-h1/app5",
+            CRITICAL,
+            key="alert6",
+            format="prometheus",
+            replica="a",
+            team="dba",
+            labels={"severity": "critical"},
+            started=at("12:07:58.6"),
+            expires=at("12:12:38.6"),
+        ),
+        Report(
+            at("12:10:34"),
+            "sw2-h1/app5",
+            WARNING,
+            key="alert7",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("12:09:24"),
+            expires=at("12:15:14"),
+        ),
+        Report(
+            at("12:15:14"),
+            "sw2-h1/app5",
+            WARNING,
+            key="alert7",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("12:09:24"),
+            expires=at("12:19:54"),
+        ),
+        Report(
+            at("12:19:54"),
+            "sw2-h1/app5",
+            WARNING,
+            key="alert7",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("12:09:24"),
+            expires=at("12:24:34"),
+        ),
+        Report(
+            at("12:24:34"),
+            "sw2-h1/app5",
+            WARNING,
+            key="alert7",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("12:09:24"),
+            expires=at("12:29:14"),
+        ),
+        Report(
+            at("12:25:21.6"),
+            "sw2-h1/app5",
+            OK,
+            key="alert7",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("12:09:24"),
+        ),
+        rules=(
+            Rule("rule1", to=("rota:ops",), states=(CRITICAL, UNKNOWN)),
+            Rule("rule2", to=("rota:ops", "ops-chat"), states=(CRITICAL,)),
+        ),
+        hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        ladders={
+            "bob": (Channel("bob@example.org", states=(WARNING,)), Channel("bob-call", states=(CRITICAL, UNKNOWN)))
+        },
     )
