@@ -299,3 +299,23 @@ def test_a_report_that_becomes_a_page_keeps_its_rule_if_that_still_pages():
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_the_step_of_a_report_is_not_attributed_to_another_rule():
+    assert_guarantee_holds(
+        Override(at("11:35:19"), at("12:21:20"), "ops", "carol"),
+        Report(at("11:36:16.1"), "sw2-h0/app2", WARNING, key="alert5", team="net"),
+        Outage(at("11:37:44"), at("11:58:07"), "carol-phone", True),
+        Outage(at("11:37:44"), at("11:58:07"), "carol@example.org", True),
+        Outage(at("11:37:44"), at("11:58:07"), "boss-phone", True),
+        Report(
+            at("11:37:50.4"), "sw2-h0/app2", WARNING, key="alert6", format="pagerduty", labels={"severity": "warning"}
+        ),
+        Report(at("11:51:36.1"), "sw2-h0/app2", OK, key="alert5", team="net"),
+        rules=(
+            Rule("rule1", to=("ops-chat",), escalate=(Step(600, ("rota:ops",)),)),
+            Rule("rule2", to=("rota:ops",), team="net", after=120, escalate=(Step(600, ("contact:boss",)),)),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        fallback=("contact:boss", "ops-chat"),
+    )

@@ -126,7 +126,9 @@ class _PageBuilder:
             of_rules = (each for each in paging if each.request is None)
             if running := [each for each in of_rules if not set(each.problems).isdisjoint(self._active)]:
                 same_rule = (each for each in running if each.rule_id == self._escalation.rule_id)
-                self._escalation, self._claiming = next(same_rule, running[0]), [*running, *self._claiming]
+                # A step exists only in the rule that has taken it.
+                other = self._escalation if self._owed.occasion == "escalation" else running[0]
+                self._escalation, self._claiming = next(same_rule, other), [*running, *self._claiming]
         self._is_past = not self._active
         self.about = self._choose_alarm()
 
