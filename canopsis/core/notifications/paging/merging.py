@@ -287,6 +287,8 @@ class _PageBuilder:
             return structs.replace(context, occasion="left_group", former_cause=problem.former_cause.alarm.entity_id)
         # In a group of similar alerts, the earlier page may have been about another member.
         log = self._group.log
+        if problem.cause is self.about and not log.pages_about(self.about.history.id):
+            return context  # Its followers may have been paged, but the cause is news.
         earlier = [*log.pages_about(self.about.history.id), *log.pages_mentioning(problem.member.alarm.entity_id)]
         if not any(page.is_delivered and page.entry.destination == self._destination.name for page in earlier):
             return context

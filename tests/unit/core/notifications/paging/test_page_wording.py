@@ -136,3 +136,15 @@ def test_a_page_about_similar_alerts_names_the_recipients_own_worst_alert_first_
         named[to] += sorted(other["component"] for other in page["behind"])
     assert named == {ANN: ["c", "a"], WEB: ["d", "b", "e"]}
     assert {to: page["followers"]["alarms"] for to, page in pages.items()} == {ANN: 1, WEB: 2}
+
+
+def test_the_first_page_about_a_cause_does_not_call_it_back_because_a_follower_was_paged():
+    site = Site(rule())
+    site.fire("disk", name="a/app")
+    site.wait(10)
+    site.fire("memory", name="a/app")
+    site.wait(10)
+    site.fire("load", name="a/app")
+    site.wait(2 * MINUTE)
+    assert site.check("a") + site.wait(10) == ["a opened > pager"]
+    assert reason(site) == ""
