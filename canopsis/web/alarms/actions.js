@@ -19,7 +19,7 @@ import { findReplacedSnoozes } from "./model/applicability.js";
 import { makeTicket } from "./ticket.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{name: string, label: string, key: string, undo: string, operation?: Operation}} Action maintenance has no `operation`: it saves a window */
 
 const ONE = "/api/v1/alarms/{alarm_id}";

@@ -8,7 +8,7 @@ import { actions, actOnAlert } from "./actions.js";
 import { countAlerts } from "./columns.js";
 
 /** @typedef {Record<string, any>} Alert */
-/** @typedef {import("./list.js").Row} Alarm */
+/** @typedef {import("./model/alarm_set.js").Row} Alarm */
 
 const FIRST_SHOWN = 5;
 /** The rank of the states OK, warning, critical and unknown. */

@@ -9,7 +9,7 @@ import { Summary } from "./summary.js";
 import { UnnotifiedBanner } from "./unnotified.js";
 import { load, stateOf, views } from "./views.js";
 
-/** @param {{list: import("./list.js").AlarmList, children?: any}} props */
+/** @param {{list: import("./model/alarm_list.js").AlarmList, children?: any}} props */
 export function Board({ list, children }) {
   const { rotate = "", board = "" } = useStore(route);
   useReloadAfterUpgrade(true);

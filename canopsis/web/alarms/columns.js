@@ -8,7 +8,7 @@ import { Marks } from "./marks.js";
 import { hostLabel, outputText, serviceLabel } from "./naming.js";
 import { Tickets } from "./ticket.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /**
  * @typedef {{name: string, title: string, width: string, sorts?: boolean, cell: (alarm: Row) => any, letters?: number}} Column
  *   `letters` is the width that the reader gave it

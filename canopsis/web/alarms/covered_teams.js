@@ -4,7 +4,7 @@ import { loadDirectory, teamName } from "../base/directory.js";
 import { number, t } from "../base/text.js";
 import { leads } from "./causes/folding.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{alarmId: string, key: string, team: string}} CoveredAlert */
 
 const MUTING = ["ack", "snooze", "cancel"];

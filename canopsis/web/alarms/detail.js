@@ -30,7 +30,7 @@ import { Explained, ToWindow } from "./marks.js";
 import { isApplicable } from "./model/applicability.js";
 import { hostLabel, outputText, serviceLabel } from "./naming.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{type: string, t: number, author: string, message: string, value: number, e: string}} Step */
 
 const FACTS = ["connector", "connector_name", "display_name", "created", "updated", "last_event", "events_count", "resolved", "team", "owner", "parents", "tags"];

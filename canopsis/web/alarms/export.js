@@ -7,7 +7,7 @@ import { asItFailed } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
 import { hostLabel, serviceLabel } from "./naming.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 
 /** @type {{title: string, value: (alarm: Row) => unknown}[]} */
 const COLUMNS = [

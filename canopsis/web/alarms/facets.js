@@ -8,7 +8,7 @@ import { PROBLEM_STATES } from "../why/problem_state.js";
 import { INFO, infosOf, isHeld, reader, titleOf } from "./fields.js";
 import { businessServiceLabels } from "./naming.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {Record<string, string>} Filter */
 
 const FEW = 6;
@@ -38,7 +38,7 @@ export function counted(rows, name) {
   return [...counts].sort((one, other) => other[1] - one[1] || (one[0] < other[0] ? -1 : 1));
 }
 
-/** @param {{list: import("./list.js").AlarmList, filter: Filter, change: (filter: Filter) => void}} props */
+/** @param {{list: import("./model/alarm_list.js").AlarmList, filter: Filter, change: (filter: Filter) => void}} props */
 export function Facets({ list, filter, change }) {
   const rows = useStore(list.tally);
   const facets = useMemo(() => (rows ? FACETS.map((name) => ({ name, counts: counted(rows, name), labels: businessServiceLabels(rows, name) })) : []), [rows]);

@@ -1,7 +1,7 @@
 /** What an alarm is counted, grouped and filtered by: its values under the names that the API's list has for them. */
 import { t, title } from "../base/text.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 
 export const INFO = "infos.";
 

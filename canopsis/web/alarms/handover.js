@@ -7,11 +7,12 @@ import { brief, number, relative, t } from "../base/text.js";
 import { Copied } from "../ui/copy.js";
 import { open } from "../ui/dialog.js";
 import { STATES, RANK } from "../ui/format.js";
-import { gathered, stateOf } from "./causes/folding.js";
+import { stateOf } from "./causes/folding.js";
 import { isHeld, isUnhandled } from "./fields.js";
+import { findProblems } from "./model/problems.js";
 import { groupTitle, hostLabel, serviceLabel } from "./naming.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 
 const SOON = 8 * 3600;
 const MOST = 50;
@@ -48,7 +49,7 @@ export function handover(rows, folds, duties) {
     if (!found.length) continue;
     const taken = new Set(found);
     left = left.filter((row) => !taken.has(row));
-    const { heads, behind } = folds ? gathered(found, { standsIn: true }) : { heads: found, behind: new Map() };
+    const { heads, followers: behind } = folds ? findProblems(found, { hasStandIns: true }) : { heads: found, followers: new Map() };
     const size = (/** @type {Row} */ row) => behind.get(row._id)?.length ?? 0;
     const noted = (/** @type {Row} */ row) => (size(row) ? `${note(row)}, ${t("{count} behind it", { count: size(row) })}` : note(row));
     const described = (/** @type {Row} */ row) => ({ ...row, output: row.output || actual.get(row._id)?.output || "" });
@@ -59,11 +60,11 @@ export function handover(rows, folds, duties) {
   return lines.join("\n");
 }
 
-/** @param {{list: import("./list.js").AlarmList}} props */
+/** @param {{list: import("./model/alarm_list.js").AlarmList}} props */
 export const Handover = ({ list }) => {
   const isWhole = useStore(list.tally) !== null;
   const show = async () => {
-    const text = handover(list.current.filter((row) => row.open), list.folds, await optionalItems("/api/v1/on-call", { limit: 100 }));
+    const text = handover(list.alarms.current.filter((row) => row.open), list.options.isFolded, await optionalItems("/api/v1/on-call", { limit: 100 }));
     open(t("Handover report"), () => html`<${Copied} text=${text} />`);
   };
   return html`<button disabled=${!isWhole} onClick=${show}>${t("Handover report")}</button>`;

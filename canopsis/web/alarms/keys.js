@@ -19,7 +19,7 @@ function actOnTargets(action, selection) {
 }
 
 /**
- * @param {import("./list.js").AlarmList} list
+ * @param {import("./model/alarm_list.js").AlarmList} list
  * @param {import("./model/selection.js").Selection} selection
  * @returns {import("../ui/keys.js").Shortcut[]}
  */
@@ -35,10 +35,10 @@ export function shortcuts(list, selection) {
     if (next) selection.extendTo(next);
   };
   const open = () => {
-    const row = list.known.get(selection.cursor);
+    const row = list.alarms.byId.get(selection.cursor);
     const id = (row && causeOf(row)) || selection.cursor;
-    if (!list.behind.has(id)) return;
-    list.toggle(id);
+    if (!list.problems.followers.has(id)) return;
+    list.toggleFollowers(id);
     selection.moveCursor(id);
   };
   return [
@@ -52,7 +52,7 @@ export function shortcuts(list, selection) {
     { key: "Enter", label: t("Details"), act: () => selection.cursor && change({ item: selection.cursor }) },
     { key: "Escape", label: t("Close, or clear the selection"), act: () => (route.value.item ? change({ item: "" }) : selection.clear()) },
     { key: "o", label: t("Open or close the line of a problem"), act: open },
-    { key: "g", label: t("Close or open all groups"), act: () => list.fold([...new Set(list.places.values())]) },
+    { key: "g", label: t("Close or open all groups"), act: () => list.toggleGroups() },
     { key: "n", label: t("Show new alarms"), act: () => list.settle() },
   ];
 }

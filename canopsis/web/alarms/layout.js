@@ -49,7 +49,7 @@ export function Edge({ columns, name }) {
 
 /**
  * The same for those who pull nothing.
- * @param {{list: import("./list.js").AlarmList}} props
+ * @param {{list: import("./model/alarm_list.js").AlarmList}} props
  */
 export function Columns({ list }) {
   const infos = infosOf(useStore(list.tally)).map(ofInfo);

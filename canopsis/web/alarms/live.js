@@ -11,7 +11,7 @@ import { causeOf, isSimilar } from "./causes/folding.js";
 import { isHeld, isUnhandled } from "./fields.js";
 import { alertOf, announce } from "./notice.js";
 
-/** @typedef {import("./list.js").AlarmList} AlarmList */
+/** @typedef {import("./model/alarm_list.js").AlarmList} AlarmList */
 /** @typedef {Record<string, string>} Filter */
 /**
  * What is known of a reading: which alarms left the list meanwhile, and which of the former ones were not met yet.
@@ -133,7 +133,7 @@ export class Live {
     }
   }
 
-  /** @param {{changed: import("./list.js").Row[], gone: string[]}} news */
+  /** @param {{changed: import("./model/alarm_set.js").Row[], gone: string[]}} news */
   change({ changed, gone }) {
     for (const id of gone) this.reading?.left.add(id);
     for (const { _id } of changed) {
@@ -143,21 +143,21 @@ export class Live {
     this.take(changed, gone);
   }
 
-  /** @param {import("./list.js").Row[]} changed @param {string[]} [gone] */
+  /** @param {import("./model/alarm_set.js").Row[]} changed @param {string[]} [gone] */
   take(changed, gone) {
     const { list } = this;
-    const news = list.whole && alertOf(this.filter) ? changed.filter((each) => this.isNews(each)) : [];
-    if (!list.folds) announce(this.filter, news);
+    const news = list.loading.isComplete && alertOf(this.filter) ? changed.filter((each) => this.isNews(each)) : [];
+    if (!list.options.isFolded) announce(this.filter, news);
     else if (news.length) setTimeout(() => this.over || announce(this.filter, this.unheard(news)), GATHER);
-    list.take(changed, gone);
+    list.update(changed, gone);
   }
 
   /**
    * Returns what is to be announced of alarms that were news a moment ago: for a group its cause, and that only once.
-   * @param {import("./list.js").Row[]} news
+   * @param {import("./model/alarm_set.js").Row[]} news
    */
   unheard(news) {
-    const { known, gone } = this.list;
+    const { byId: known, goneIds: gone } = this.list.alarms;
     return news.flatMap(({ _id }) => {
       const alarm = known.get(_id);
       if (!alarm || gone.has(_id)) return [];
@@ -170,17 +170,17 @@ export class Live {
 
   /**
    * Tells whether an alarm counts from now on: it opened, its maintenance or delay ended, or it burns without its cause.
-   * @param {import("./list.js").Row} alarm
+   * @param {import("./model/alarm_set.js").Row} alarm
    */
   isNews(alarm) {
     const { unhandled, maintenance, pending } = this.filter;
-    const before = this.list.known.get(alarm._id);
+    const before = this.list.alarms.byId.get(alarm._id);
     // These lists never see an alarm while it is held, however long that lasts.
     const waited = unhandled === "true" || maintenance === "false" || pending === "false";
     if (isHeld(alarm)) return false;
     if (!before) return waited || alarm.created > Date.now() / 1000 - NEWS;
-    if (this.list.folds && before.cause && !isSimilar(before) && !alarm.cause && !alarm.placed) return alarm.open && isUnhandled(alarm);
-    return isHeld(before) ? alarm.open && isUnhandled(alarm) : waited && this.list.gone.has(alarm._id);
+    if (this.list.options.isFolded && before.cause && !isSimilar(before) && !alarm.cause && !alarm.placed) return alarm.open && isUnhandled(alarm);
+    return isHeld(before) ? alarm.open && isUnhandled(alarm) : waited && this.list.alarms.goneIds.has(alarm._id);
   }
 
   async ask() {
@@ -196,7 +196,7 @@ export class Live {
    */
   async read(answered) {
     const { list } = this;
-    const reading = { left: new Set(), missing: new Set(list.known.keys()) };
+    const reading = { left: new Set(), missing: new Set(list.alarms.byId.keys()) };
     this.reading = reading;
     try {
       for await (const page of this.pages()) {
@@ -205,11 +205,11 @@ export class Live {
         if (this.reading !== reading) return false;
         for (const alarm of page.data) reading.missing.delete(alarm._id);
         this.take(page.data.filter((/** @type {any} */ each) => !reading.left.has(each._id)));
-        list.total = page.total;
-        if (!list.whole) list.settle();
+        list.setLoading({ total: page.total });
+        if (!list.loading.isComplete) list.settle();
       }
-      list.whole = true;
-      list.take([], [...reading.missing]);
+      list.setLoading({ isComplete: true });
+      list.update([], [...reading.missing]);
       this.reading = null;
       if (this.heard) this.look();
       return true;
@@ -218,8 +218,7 @@ export class Live {
       if (!(error instanceof Problem)) throw error;
       if (error.status === WRONG) return this.refuse(error.message);
       tell("cut", error.message);
-      list.failure = error.message;
-      list.changed();
+      list.setLoading({ failure: error.message });
       this.startOver();
       return false;
     }
@@ -231,8 +230,7 @@ export class Live {
    */
   refuse(why) {
     this.stop();
-    this.list.refused = why;
-    this.list.changed();
+    this.list.setLoading({ rejection: why });
     return false;
   }
 
@@ -247,7 +245,7 @@ export class Live {
     let after = "";
     for (let count = 0; count < MOST && !this.over; ) {
       const page = await get("/api/v1/alarms", { ...this.filter, limit: after ? PAGE : FIRST, after }, this.ending.signal);
-      if (!after && page.next && this.list.folds && page.data.some(causeOf)) yield await this.causes();
+      if (!after && page.next && this.list.options.isFolded && page.data.some(causeOf)) yield await this.causes();
       yield page;
       count += page.data.length;
       after = String(page.next ?? "");
@@ -272,7 +270,7 @@ export class Live {
     const late = setTimeout(() => tell("delayed", t("the web server is slow to answer")), LATE);
     try {
       await get("/api/v1/readyz", {}, this.ending.signal);
-      if (this.heard && this.list.whole && !this.reading) tell("live");
+      if (this.heard && this.list.loading.isComplete && !this.reading) tell("live");
     } catch (error) {
       if (error instanceof Problem) tell(error.status ? "delayed" : "cut", error.message);
     } finally {

@@ -25,7 +25,7 @@ async function sendPage(path, body) {
   say({ text, bad: missing.length > 0, details: missing.map(reasonOf) });
 }
 
-/** @param {import("./actions.js").Action} action `page` or `escalate` @param {import("./list.js").Row[]} alarms */
+/** @param {import("./actions.js").Action} action `page` or `escalate` @param {import("./model/alarm_set.js").Row[]} alarms */
 export function askToPassOn({ name, label }, [alarm, ...others]) {
   if (!alarm || others.length) {
     say({ text: t("Select one alarm for this action."), bad: true });

@@ -8,7 +8,7 @@ import { exact, t } from "../base/text.js";
 import { Moment, statusOf } from "../ui/format.js";
 import { UnnotifiedDetails } from "./unnotified.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{window: string, type: string, reason: string, author: string, until: number | null}} Maintenance */
 
 const FLAPPING = 3;

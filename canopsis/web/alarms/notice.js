@@ -31,7 +31,7 @@ export async function choose(filter, alert) {
 
 /**
  * Tells of alarms that opened just now.
- * @param {Filter} filter what found them @param {import("./list.js").Row[]} alarms
+ * @param {Filter} filter what found them @param {import("./model/alarm_set.js").Row[]} alarms
  */
 export function announce(filter, alarms) {
   const alert = alertOf(filter);

@@ -9,18 +9,19 @@ import { InRow } from "./causes/parts.js";
 import { TitleCell, titleColumns } from "./causes/title.js";
 import { asItFailed, headOf } from "./columns.js";
 import { isHeld } from "./fields.js";
-import { Heading, isRow } from "./groups.js";
+import { Heading } from "./groups.js";
 import { Edge, layoutOf } from "./layout.js";
+import { isRow } from "./model/field_groups.js";
 import { UnnotifiedTag } from "./unnotified.js";
 
 /** @typedef {import("./columns.js").Column} Column */
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 
 /** Rows beyond the edges that are there before they are seen. */
 const SPARE = 6;
 const MINUTE = 30_000;
 
-/** @param {{list: import("./list.js").AlarmList, selection: import("./model/selection.js").Selection, columns: Column[], sort: string, dense: boolean}} props */
+/** @param {{list: import("./model/alarm_list.js").AlarmList, selection: import("./model/selection.js").Selection, columns: Column[], sort: string, dense: boolean}} props */
 export function Rows({ list, selection, columns, sort, dense }) {
   useStore(list);
   const rows = list.lines;
@@ -48,7 +49,7 @@ export function Rows({ list, selection, columns, sort, dense }) {
   return html`<div class="rows ${dense ? "dense" : ""}" role="grid" tabindex="0" aria-label=${t("Alarms")} aria-multiselectable="true"
       aria-rowcount=${rows.length + 1} aria-activedescendant=${selection.cursorLine >= first && selection.cursorLine < last ? `row-${selection.cursor}` : undefined}
       ref=${box} style=${{ "--layout": layoutOf(columns) }} onScroll=${() => setView(measured(box.current))}
-      onPointerMove=${() => list.hold("pointer")} onPointerDown=${() => list.hold("pointer")} onPointerLeave=${(/** @type {PointerEvent} */ event) => event.pointerType === "touch" || list.release("pointer")}>
+      onPointerMove=${() => list.holds.add("pointer")} onPointerDown=${() => list.holds.add("pointer")} onPointerLeave=${(/** @type {PointerEvent} */ event) => event.pointerType === "touch" || list.holds.release("pointer")}>
     <${Head} columns=${columns} sort=${sort} />
     <div class="sizer" role="rowgroup" style=${{ height: `${rows.length * view.row}px` }}>
       ${rows.slice(first, last).map((line, at) => isRow(line) ? html`<${Line} key=${line._id} alarm=${line} place=${first + at} top=${(first + at) * view.row} columns=${columns}
@@ -99,16 +100,16 @@ function Head({ columns, sort }) {
 
 /**
  * @param {{alarm: Row, place: number, top: number, columns: Column[], chosen: boolean, at: boolean, gone: boolean,
- *   list: import("./list.js").AlarmList, selection: import("./model/selection.js").Selection}} props
+ *   list: import("./model/alarm_list.js").AlarmList, selection: import("./model/selection.js").Selection}} props
  */
 function Line({ alarm, place, top, columns, chosen, at, gone, list, selection }) {
-  const shown = !alarm.open ? asItFailed(alarm) : list.folds && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
-  const isHandled = (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm) || !alarm.open) && !newBehind(alarm, list.behind.get(alarm._id));
-  const isInside = list.inside(causeOf(alarm)).includes(alarm);
+  const shown = !alarm.open ? asItFailed(alarm) : list.options.isFolded && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
+  const isHandled = (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm) || !alarm.open) && !newBehind(alarm, list.problems.followers.get(alarm._id));
+  const isInside = list.visibleFollowersOf(causeOf(alarm)).includes(alarm);
   const roomy = columns.find((each) => each.name === "output") ?? columns.at(-1);
   const group = (alarm.cause || alarm.followers) && html`<${InRow} alarm=${alarm} list=${list} isInside=${isInside} />`;
   const tags = html`<${UnnotifiedTag} alarm=${alarm} />${group}`;
-  const spanned = list.folds && alarm.open && alarm.followers?.title ? titleColumns(columns) : [];
+  const spanned = list.options.isFolded && alarm.open && alarm.followers?.title ? titleColumns(columns) : [];
   const cellOf = (/** @type {Column} */ column) => {
     if (column === spanned[0]) return html`<${TitleCell} alarm=${alarm} columns=${spanned} tags=${spanned.some((each) => each === roomy) && tags} />`;
     return !spanned.includes(column) && html`<span role="gridcell" data-column=${column.name}>${column === roomy && tags}${column.cell(shown)}</span>`;

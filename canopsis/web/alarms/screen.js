@@ -27,11 +27,14 @@ import { GroupBy } from "./groups.js";
 import { Handover } from "./handover.js";
 import { selectAll, shortcuts } from "./keys.js";
 import { Columns } from "./layout.js";
-import { AlarmList, isOwn, OWN, USUAL } from "./list.js";
 import { Live, MOST } from "./live.js";
 import { alertOf, choose } from "./notice.js";
 import { Rows } from "./rows.js";
+import { AlarmList, isOwn, OWN_CONNECTOR } from "./model/alarm_list.js";
+import { optionsOf } from "./model/list_options.js";
+import { findProblems } from "./model/problems.js";
 import { Selection } from "./model/selection.js";
+import { DEFAULT_SORT } from "./model/sorting.js";
 import { Summary } from "./summary.js";
 import { UnnotifiedBanner } from "./unnotified.js";
 import { isDense, Views } from "./views.js";
@@ -45,35 +48,19 @@ export function Alarms() {
     return { list: made, selection: new Selection(made) };
   }, []);
   // The list reads every alarm and folds them itself: its counters and filters count them all.
-  const { sort = USUAL, fold: _, ...filter } = filterOf(state);
-  const folds = isFolded(state);
+  const { sort = DEFAULT_SORT, fold: _, ...filter } = filterOf(state);
   const asked = JSON.stringify(filter);
   useEffect(() => {
-    list.isPlain = Object.entries(filter).every(([name, value]) => name === "show" && value === "open");
-    const hasScope = Boolean(me.value?.bounded.includes("alarms:read"));
-    list.standsIn = (filter.unhandled === "true" || hasScope) && !filter.cause;
-    list.begin(sort);
+    list.reset();
     selection.clear();
     const live = new Live(list, JSON.parse(asked));
     live.start();
     return () => live.stop();
   }, [asked]);
+  const options = optionsOf(state, { hasScope: Boolean(me.value?.bounded.includes("alarms:read")), alwaysMoves: follow });
+  useEffect(() => list.configure(options), [JSON.stringify(options)]);
   useEffect(() => {
-    Object.assign(list, { sort, folds });
-    list.settle();
-  }, [sort, folds]);
-  useEffect(() => {
-    list.by = state.by ?? "";
-    list.closed.clear();
-    list.settle();
-  }, [state.by]);
-  useEffect(() => {
-    list.follows = follow || Boolean(state.board);
-    list.hidesHeld = Boolean(state.board) && !(filter.maintenance || filter.window || filter.pending);
-    list.draw();
-  }, [follow, state.board, asked]);
-  useEffect(() => {
-    const stop = list.tally.watch(() => screenCount.set(list.isPlain && list.tally.value ? countProblems(list.tally.value) : null));
+    const stop = list.tally.watch(() => screenCount.set(list.options.isUnfiltered && list.tally.value ? countProblems(list.tally.value) : null));
     return () => (stop(), screenCount.set(null));
   }, []);
   useLayoutEffect(() => {
@@ -109,7 +96,7 @@ Alarms.Badge = Badge;
  * Returns a filter with how the list is shown, which a search does not change.
  * @param {Record<string, string>} filter @param {string} sort
  */
-const withSort = (filter, sort) => ({ fold: route.value.fold ?? "", ...filter, ...(sort !== USUAL && { sort }) });
+const withSort = (filter, sort) => ({ fold: route.value.fold ?? "", ...filter, ...(sort !== DEFAULT_SORT && { sort }) });
 
 /** @param {{list: AlarmList, filter: Record<string, string>, sort: string}} props */
 function Tools({ list, filter, sort }) {
@@ -150,7 +137,7 @@ function Export({ list }) {
 /** @param {{list: AlarmList}} props */
 function Refused({ list }) {
   useStore(list);
-  return list.refused && html`<p class="refused" role="alert">${list.refused}</p>`;
+  return list.loading.rejection && html`<p class="refused" role="alert">${list.loading.rejection}</p>`;
 }
 
 /**
@@ -159,8 +146,8 @@ function Refused({ list }) {
  */
 function News({ list }) {
   useStore(list);
-  const { fresh, gone } = list.news;
-  const more = list.known.size >= MOST && list.total > MOST;
+  const { added: fresh, removed: gone } = list.pendingLines;
+  const more = list.alarms.byId.size >= MOST && list.loading.total > MOST;
   return html`<div class="news" role="status">
     ${(fresh > 0 || gone > 0) && html`<button onClick=${() => list.settle()}>${t("{fresh} new, {gone} gone", { fresh: number(fresh), gone: number(gone) })} <kbd>n</kbd></button>`}
     ${more && html`<p>${t("Only the first {most} alarms are shown: refine the search.", { most: number(MOST) })}</p>`}
@@ -172,15 +159,15 @@ function Nothing({ list, filtered }) {
   const rows = useStore(list);
   const [ever, setEver] = useState(true);
   // The welcome covers the rows, so it may hide only the test alarm of a deployment, and none of `canopsis check`.
-  const looks = list.whole && !filtered && rows.every((row) => isOwn(row) && row.connector_name === "smoke");
+  const looks = list.loading.isComplete && !filtered && rows.every((row) => isOwn(row) && row.connector_name === "smoke");
   useEffect(() => {
     const count = (/** @type {string} */ connector) => get("/api/v1/alarms", { show: "all", limit: 1, connector });
-    if (looks) Promise.all([count(""), count(OWN)]).then(([all, own]) => setEver(all.total > own.total), () => setEver(true));
+    if (looks) Promise.all([count(""), count(OWN_CONNECTOR)]).then(([all, own]) => setEver(all.total > own.total), () => setEver(true));
   }, [looks]);
   if (looks && !ever) return html`<${Welcome} />`;
-  if (list.heads.length || list.refused) return "";
-  if (!list.whole && list.failure) return html`<${NotLoaded} error=${list.failure} />`;
-  if (!list.whole) return html`<p class="empty" aria-busy="true">${t("Loading alarms…")}</p>`;
+  if (list.problems.heads.length || list.loading.rejection) return "";
+  if (!list.loading.isComplete && list.loading.failure) return html`<${NotLoaded} error=${list.loading.failure} />`;
+  if (!list.loading.isComplete) return html`<p class="empty" aria-busy="true">${t("Loading alarms…")}</p>`;
   return html`<p class="empty">${filtered ? t("No match.") : t("No open alarms.")}</p>`;
 }
 
@@ -192,7 +179,7 @@ function Chosen({ list, selection }) {
   const { size } = useStore(selection);
   const rows = useStore(list.tally) ?? [];
   if (!size) return "";
-  const all = list.folds ? list.gather(rows).heads : rows;
+  const all = list.options.isFolded ? findProblems(rows, list.options).heads : rows;
   return html`<div class="chosen" role="toolbar" aria-label=${t("Actions")}>
     <b>${t("{count} selected", { count: size })}</b>
     ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selectAll(selection)}>${t("Select all {count}", { count: number(all.length) })}</button>`}
@@ -204,6 +191,6 @@ function Chosen({ list, selection }) {
 /** @param {{list: AlarmList, selection: Selection, id: string}} props */
 function Opened({ list, selection, id }) {
   useStore(list);
-  const followers = list.known.has(id) ? [] : list.value.filter((row) => causeOf(row) === id && !list.gone.has(row._id));
-  return html`<${Detail} id=${id} followers=${followers} row=${list.known.get(id)} gone=${list.gone.has(id)} onLoad=${(/** @type {any} */ alarm) => selection.setLoadedAlarm(alarm)} />`;
+  const followers = list.alarms.byId.has(id) ? [] : list.value.filter((row) => causeOf(row) === id && !list.alarms.goneIds.has(row._id));
+  return html`<${Detail} id=${id} followers=${followers} row=${list.alarms.byId.get(id)} gone=${list.alarms.goneIds.has(id)} onLoad=${(/** @type {any} */ alarm) => selection.setLoadedAlarm(alarm)} />`;
 }

@@ -9,7 +9,7 @@ import { isHeld } from "./fields.js";
 
 const SHOWN = [2, 1, 3];
 
-/** @param {{list: import("./list.js").AlarmList, filter: Record<string, string>, change: (filter: Record<string, string>) => void}} props */
+/** @param {{list: import("./model/alarm_list.js").AlarmList, filter: Record<string, string>, change: (filter: Record<string, string>) => void}} props */
 export function Summary({ list, filter, change }) {
   const rows = useStore(list.tally);
   const counts = useMemo(() => new Map(counted((rows ?? []).filter((row) => !isHeld(row)), "state")), [rows]);

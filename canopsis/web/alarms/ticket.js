@@ -7,7 +7,7 @@ import { t } from "../base/text.js";
 import { ask } from "../forms/ask.js";
 import { complain, say } from "../ui/toast.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{message: string, number?: string, system?: string, url?: string}} Ticket */
 
 const NOTIFICATIONS = "/api/v1/notifications";

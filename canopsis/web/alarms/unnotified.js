@@ -6,7 +6,7 @@ import { useStore } from "../base/store.js";
 import { exact, number, t } from "../base/text.js";
 import { isUnnotified } from "./fields.js";
 
-/** @typedef {import("./list.js").Row} Row */
+/** @typedef {import("./model/alarm_set.js").Row} Row */
 
 const POLL_INTERVAL_MS = 10_000;
 
@@ -68,7 +68,7 @@ export function UnnotifiedDetails({ alarm }) {
 
 /**
  * Returns the number of marked alarms that the user may see. The server counts them, because a filter can hide them from the list.
- * @param {import("./list.js").AlarmList} list
+ * @param {import("./model/alarm_list.js").AlarmList} list
  */
 function useUnnotifiedCount(list) {
   const [count, setCount] = useState(0);
@@ -100,7 +100,7 @@ function useUnnotifiedCount(list) {
 
 /**
  * Counts the marked alarms and links to them, also those that are filtered out or grouped under a cause.
- * @param {{list: import("./list.js").AlarmList}} props
+ * @param {{list: import("./model/alarm_list.js").AlarmList}} props
  */
 export function UnnotifiedBanner({ list }) {
   const count = useUnnotifiedCount(list);

@@ -4,7 +4,7 @@ import { t } from "../../base/text.js";
 import { ask } from "../../forms/ask.js";
 import { say } from "../../ui/toast.js";
 
-/** @typedef {import("../list.js").Row} Row */
+/** @typedef {import("../model/alarm_set.js").Row} Row */
 
 /** Alarms that are offered as the cause. */
 const MOST = 200;

@@ -6,7 +6,7 @@ import { act, actions } from "../actions.js";
 
 const ACTIONS = ["ack", "snooze"];
 
-/** @param {{followers: import("../list.js").Row[]}} props */
+/** @param {{followers: import("../model/alarm_set.js").Row[]}} props */
 export function HiddenCause({ followers }) {
   const { cause } = followers[0];
   const button = (/** @type {import("../actions.js").Action} */ action) =>

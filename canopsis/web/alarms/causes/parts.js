@@ -4,11 +4,12 @@ import { html, useMemo } from "../../base/html.js";
 import { change, follow, link, route } from "../../base/route.js";
 import { useStore } from "../../base/store.js";
 import { number, t } from "../../base/text.js";
+import { findProblems } from "../model/problems.js";
 import { affectedText, groupTitle } from "../naming.js";
 import { causeOf, countProblems, isFolded, isSimilar, leads, newBehind } from "./folding.js";
 
-/** @typedef {import("../list.js").Row} Row */
-/** @typedef {import("../list.js").AlarmList} AlarmList */
+/** @typedef {import("../model/alarm_set.js").Row} Row */
+/** @typedef {import("../model/alarm_list.js").AlarmList} AlarmList */
 
 const MEMBER_RULE = "(business service)";
 
@@ -40,18 +41,18 @@ const ofFollowers = (cause) => link({ cause: cause._id, show: cause.open ? "" : 
 export function InRow({ alarm, list, isInside }) {
   if (!leads(alarm)) return causeOf(alarm) && !isInside ? html`<span class="tag" title=${why(alarm.cause)}>${t(isSimilar(alarm) ? "similar to {name}" : "behind {name}", alarm.cause)}</span>` : "";
   const group = alarm.followers;
-  const here = list.behind.get(alarm._id)?.filter((row) => !list.gone.has(row._id)).length ?? 0;
-  const press = (/** @type {MouseEvent} */ event) => (event.stopPropagation(), here ? list.toggle(alarm._id) : follow(event));
+  const here = list.problems.followers.get(alarm._id)?.filter((row) => !list.alarms.goneIds.has(row._id)).length ?? 0;
+  const press = (/** @type {MouseEvent} */ event) => (event.stopPropagation(), here ? list.toggleFollowers(alarm._id) : follow(event));
   // A line counts its cause too, as the overview, the counter and the actions do.
   const whole = alarms(group.alarms + 1);
-  const size = here < group.alarms && !list.isPlain ? t("{part} of {whole}", { part: number(here + 1), whole }) : whole;
-  const fresh = newBehind(alarm, list.behind.get(alarm._id)?.filter((row) => !list.gone.has(row._id)));
-  if (alarm.isStandIn && group.by === "field") return html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${alarms(here)}</button>`;
-  if (alarm.isStandIn) return html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${t(route.value.unhandled ? "{count} new behind {name}" : "{count} behind {name}", { count: here, name: alarm.component })}</button>`;
+  const size = here < group.alarms && !list.options.isUnfiltered ? t("{part} of {whole}", { part: number(here + 1), whole }) : whole;
+  const fresh = newBehind(alarm, list.problems.followers.get(alarm._id)?.filter((row) => !list.alarms.goneIds.has(row._id)));
+  if (alarm.isStandIn && group.by === "field") return html`<button class="tag followers" tabindex="-1" aria-expanded=${list.expandedIds.has(alarm._id)} onClick=${press}>${alarms(here)}</button>`;
+  if (alarm.isStandIn) return html`<button class="tag followers" tabindex="-1" aria-expanded=${list.expandedIds.has(alarm._id)} onClick=${press}>${t(route.value.unhandled ? "{count} new behind {name}" : "{count} behind {name}", { count: here, name: alarm.component })}</button>`;
   // "The parent is down" explains a follower. The cause's own output says what is wrong with it.
   const reason = affectedText(group) || (["parent", "host", "field"].includes(group.by) || group.detail === MEMBER_RULE ? "" : why(group));
   const note = alarm.state || !group.burning ? reason : t("OK again; {burning}", { burning: burning(group.burning) });
-  return html`${here ? html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${size}</button>`
+  return html`${here ? html`<button class="tag followers" tabindex="-1" aria-expanded=${list.expandedIds.has(alarm._id)} onClick=${press}>${size}</button>`
     : html`<a class="tag followers" tabindex="-1" href=${ofFollowers(alarm)} onClick=${press}>${t(group.similar ? "{count} similar|{count} similar" : "{count} behind it", { count: group.alarms })}</a>`}
     ${fresh > 0 && html`<span class="tag fresh">${t("{count} new", { count: fresh })}</span>`}${note && html`<span class="why">${note}</span>`}`;
 }
@@ -63,7 +64,7 @@ export function InRow({ alarm, list, isInside }) {
 export function Counter({ list }) {
   const rows = useStore(list.tally);
   const counts = useMemo(() => {
-    const { heads, behind } = list.gather(rows ?? []);
+    const { heads, followers: behind } = findProblems(rows ?? [], list.options);
     return { lines: heads.length, standIns: heads.filter((row) => row.isStandIn).length, unhandled: countProblems(rows ?? []), hidden: [...behind.values()].reduce((sum, each) => sum + each.length, 0) };
   }, [rows]);
   const folded = isFolded(useStore(route));

@@ -16,7 +16,7 @@ export function titleColumns(columns) {
   return start < 0 ? [] : columns.slice(start, end < 0 ? undefined : end);
 }
 
-/** @param {{alarm: import("../list.js").Row, columns: Column[], tags: any}} props `columns` are those that it spans */
+/** @param {{alarm: import("../model/alarm_set.js").Row, columns: Column[], tags: any}} props `columns` are those that it spans */
 export function TitleCell({ alarm, columns, tags }) {
   const { title } = alarm.followers;
   // The alarm that heads the line has no other row, so its output comes with its name.

@@ -1,8 +1,8 @@
 /** What an action on the alarm list applies to: the selected rows, the alarm whose details are open, or the row at the cursor. */
 import { Store } from "../../base/store.js";
 
-/** @typedef {import("../list.js").AlarmList} AlarmList */
-/** @typedef {import("../list.js").Row} Row */
+/** @typedef {import("./alarm_list.js").AlarmList} AlarmList */
+/** @typedef {import("./alarm_set.js").Alarm} Alarm */
 
 /**
  * Its value is the set of selected ids.
@@ -15,7 +15,7 @@ export class Selection extends Store {
   #anchor = "";
   /** The alarm whose details are open. The list may not have it. */
   #openedId = "";
-  /** @type {Row | null} */
+  /** @type {Alarm | null} */
   #loadedAlarm = null;
   /** @type {Set<string>} the selected ids whose alarms were open at the last change of the list */
   #selectedWhileOpen = new Set();
@@ -26,7 +26,7 @@ export class Selection extends Store {
     super(new Set());
     this.#list = list;
     list.watch(() => this.#dropEndedRows());
-    this.watch(() => (this.value.size ? list.hold("selection", false) : list.release("selection")));
+    this.watch(() => (this.value.size ? list.holds.add("selection") : list.holds.release("selection")));
   }
 
   /** @param {Set<string>} ids */
@@ -44,11 +44,11 @@ export class Selection extends Store {
   /** Unselects the alarms that have been resolved, or no longer match the search. */
   #dropEndedRows() {
     const list = this.#list;
-    const isListed = (/** @type {string} */ id) => list.alarmsOf(id).some((alarm) => !list.gone.has(alarm._id));
+    const isListed = (/** @type {string} */ id) => list.alarmsOf(id).some((alarm) => !list.alarms.goneIds.has(alarm._id));
     const kept = [...this.value].filter((id) => isListed(id) && (this.#isOpen(id) || !this.#selectedWhileOpen.has(id)));
     if (kept.length === this.value.size) return;
     // Rows do not move while any are selected. Keep them in place when the selection empties by itself.
-    if (list.gone.size) list.hold("cursor");
+    if (list.alarms.goneIds.size) list.holds.add("cursor");
     this.set(new Set(kept));
   }
 
@@ -59,7 +59,7 @@ export class Selection extends Store {
 
   /** Returns the id of the row that is some rows below the cursor, or above it. @param {number} steps */
   idNearCursor(steps) {
-    const rows = this.#list.visible;
+    const rows = this.#list.visibleRows;
     const index = rows.findIndex((row) => row._id === this.cursor) + steps;
     return rows[Math.min(Math.max(index, 0), rows.length - 1)]?._id ?? "";
   }
@@ -67,7 +67,7 @@ export class Selection extends Store {
   /** @param {string} id */
   moveCursor(id) {
     this.cursor = id;
-    this.#list.hold("cursor");
+    this.#list.holds.add("cursor");
     this.changed();
   }
 
@@ -79,7 +79,7 @@ export class Selection extends Store {
     this.changed();
   }
 
-  /** Records the alarm that the details have loaded. @param {Row} alarm */
+  /** Records the alarm that the details have loaded. @param {Alarm} alarm */
   setLoadedAlarm(alarm) {
     this.#loadedAlarm = alarm;
   }
@@ -88,12 +88,12 @@ export class Selection extends Store {
     return [...this.value].flatMap((id) => this.#list.alarmsOf(id));
   }
 
-  /** The alarms of the open details, or else those of the row at the cursor. @returns {Row[]} */
+  /** The alarms of the open details, or else those of the row at the cursor. @returns {Alarm[]} */
   get currentAlarms() {
     if (!this.#openedId) return this.cursorLine < 0 ? [] : this.#list.alarmsOf(this.cursor);
     const loaded = this.#loadedAlarm?._id === this.#openedId ? [this.#loadedAlarm] : [];
     const listed = this.#list.alarmsOf(this.#openedId);
-    const isOutdated = this.#list.gone.has(this.#openedId) && loaded.length > 0;
+    const isOutdated = this.#list.alarms.goneIds.has(this.#openedId) && loaded.length > 0;
     return listed.length && !isOutdated ? listed : loaded;
   }
 
@@ -118,7 +118,7 @@ export class Selection extends Store {
 
   /** Selects all rows from the one that was selected last to this one. @param {string} id */
   extendTo(id) {
-    const ids = this.#list.visible.map((row) => row._id);
+    const ids = this.#list.visibleRows.map((row) => row._id);
     const start = [this.#anchor, this.cursor].find((candidate) => ids.includes(candidate)) ?? id;
     const [first, last] = [ids.indexOf(start), ids.indexOf(id)].sort((one, other) => one - other);
     this.cursor = id;
@@ -132,9 +132,9 @@ export class Selection extends Store {
 
   /** Selects every line that the search finds. Returns false, and selects nothing, while the list is loading. */
   selectAll() {
-    if (!this.#list.whole) return false;
+    if (!this.#list.loading.isComplete) return false;
     this.#list.settle();
-    this.set(new Set(this.#list.heads.map((row) => row._id)));
+    this.set(new Set(this.#list.problems.heads.map((row) => row._id)));
     return true;
   }
 
