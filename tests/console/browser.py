@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
-from urllib.parse import parse_qsl, unquote, urlsplit
 
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, ConsoleMessage, Locator, Page, Route, expect
@@ -42,6 +41,12 @@ _EXAMINE = """async themes => {
   document.documentElement.dataset.theme = themes[0];
   return found;
 }"""
+_CLOSE_DETAILS = """() => {
+  const address = new URL(location);
+  address.searchParams.delete("item");
+  history.replaceState(null, "", address);
+  dispatchEvent(new PopStateEvent("popstate"));
+}"""
 
 expect.set_options(timeout=TIMEOUT_MS)
 
@@ -60,15 +65,13 @@ class Visitor:
         self.page.on("pageerror", lambda error: self.log.append(str(error)))
 
     def _record_message(self, message: ConsoleMessage):
-        url = message.location.get("url", "")
-        is_expected = _REFUSED.search(message.text) or ("status of 404" in message.text and self._is_open_item(url))
-        if message.type in ("error", "warning") and not is_expected:
-            self.log.append(f"{message.text} {url}")
+        if message.type in ("error", "warning") and not _REFUSED.search(message.text):
+            self.log.append(f"{message.text} {message.location.get('url', '')}")
 
-    def _is_open_item(self, url: str) -> bool:
-        """Open details are read again every few seconds, also just after a test has deleted their item."""
-        item = dict(parse_qsl(urlsplit(self.page.url).query)).get("item")
-        return item is not None and item in map(unquote, urlsplit(url).path.split("/"))
+    def leave_details(self):
+        """Close the details of an item. They are read again and again, which fails once the item is deleted."""
+        if not self.page.is_closed() and "item=" in self.page.url:
+            self.page.evaluate(_CLOSE_DETAILS)
 
     def open(self, query: str = ""):
         """Go to an address of the console."""

@@ -8,7 +8,7 @@ from aiosmtpd.controller import Controller
 from playwright.sync_api import sync_playwright
 
 from canopsis.cli.main import main
-from tests.console.browser import PLAIN, visiting
+from tests.console.browser import PLAIN, Visitor, visiting
 from tests.console.console_site import SAMPLE_CHECKS, check, ordinary_day, running
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
@@ -22,6 +22,16 @@ CHROMIUM = "chromium-headless-shell"
 
 OPTIONS = ["--no-sandbox", "--disable-dev-shm-usage", "--no-proxy-server", f"--host-resolver-rules=MAP {PLAIN} {HOST}"]
 HOSTS = 12
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    """Leave open details before the test's fixtures, or the next test's, delete their item."""
+    result = yield
+    for fixture in item.funcargs.values():
+        if isinstance(fixture, Visitor):
+            fixture.leave_details()
+    return result
 
 
 @pytest.fixture(scope="package")

@@ -100,6 +100,7 @@ def accept_and_reject_suggestions(visitor, site):
     page.get_by_role("button", name="Edit", exact=True).click()
     dialog.get_by_role("button", name="Try").click()
     expect(dialog.locator(".replay > ul")).to_have_text(replayed, use_inner_text=True)
+    visitor.leave_details()
 
 
 def restore_accept_and_replay_by_command(canopsis, tmp_path):

@@ -170,6 +170,7 @@ def test_the_delay_rule_form_saves_a_night_schedule_in_another_time_zone(admin, 
     page.get_by_role("button", name="Edit").click()
     expect(dialog.get_by_label("Start")).to_have_value("2041-01-04T22:00")
     rule = site.web.get("/api/v1/delay-rules/nights").json["data"][0]
+    admin.leave_details()
     site.web.call("DELETE", "/api/v1/delay-rules/nights")
     assert (rule["problem_delay"], rule["exceptions"]) == ("10m", ["2041-02-01"])
     assert (rule["start"], rule["rrule"]) == ("2041-01-05T03:00:00Z", "FREQ=WEEKLY;BYDAY=FR,SA;UNTIL=20410630")
@@ -187,6 +188,7 @@ def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
     expect(page.locator(".drawer")).to_contain_text("Not called yet. A missed call opens an alarm: critical.")
     expect(page.locator(".state")).to_have_count(0)
     assert admin.accessibility_violations() == []
+    admin.leave_details()
     site.web.call("DELETE", "/api/v1/heartbeats/nightly-dump")
 
 
@@ -207,6 +209,7 @@ def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
     expect(page.get_by_role("button", name="invoices")).to_be_visible()
     [saved] = site.web.get("/api/v1/heartbeats/invoices").json["data"]
     assert (saved["cron"], saved["timezone"]) == ("30 2 1 * *", "Europe/Paris")
+    admin.leave_details()
     site.web.call("DELETE", "/api/v1/heartbeats/invoices")
 
 
@@ -264,6 +267,7 @@ def test_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin,
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_have_count(0)
     assert site.web.get(f"{NOTIFICATIONS}/short").json["data"][0]["settings"] == {"to": ["b@example.org"]}
+    admin.leave_details()
     site.web.call("DELETE", f"{NOTIFICATIONS}/short")
 
 
@@ -296,6 +300,7 @@ def test_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
     page.get_by_role("dialog").get_by_label("Value").fill("^nowhere")
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("row", name="ahead")).not_to_contain_text("Unusable")
+    admin.leave_details()
     site.web.call("DELETE", f"{FILTERS}/ahead")
 
 
