@@ -10,7 +10,7 @@ import { fetchEffect, PagingEffect, runConfirmed } from "./paging_effect.js";
  * Asks for what a call takes, and does it; what it refuses is told beside the field.
  * @param {string} title
  * @param {import("../base/document.js").Schema} schema
- * @param {((given: Record<string, any>) => Promise<unknown>) | null} act
+ * @param {((given: Record<string, any>, submittedAt: number) => Promise<unknown>) | null} act
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
  *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>,
  *   request?: (given: Record<string, any>) => any,

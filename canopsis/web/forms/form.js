@@ -2,6 +2,7 @@
 import { Problem } from "../base/api.js";
 import { html, useEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
+import { RETRY_PERIOD_MS } from "../base/writes.js";
 import { fieldsOf, valuesOf } from "./draft.js";
 import { EditingNotice, useEditing } from "./editing.js";
 import { Fields, ownerOf } from "./fields.js";
@@ -16,10 +17,11 @@ const PAUSE = 400;
 const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
- * @param {{schema: Schema, act: ((given: Values) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
+ * @param {{schema: Schema, act: ((given: Values, submittedAt: number) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
  *   edited?: import("./edited_item.js").EditedItem, formKey?: string,
  *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>,
  *   request?: (given: Values) => any}} props
+ *   `act` must use `submittedAt` in place of the clock, so that a retry is the same request;
  *   `request` returns the method, path and body that `act` would send, so that the form can show the effect on paging;
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
  *   on request; `effect` does both, and what it returns always stands beside the fields. Without `act`, the form only shows the effect.
@@ -42,6 +44,7 @@ export function Form({ schema, act, done, value = {}, edited, formKey = "", butt
   const touched = useRef(new Set());
   /** The drafts that were sent last: a check begun while they were typed must not wipe out what sending them said. */
   const sent = useRef(/** @type {any} */ (null));
+  const submittedAt = useRef(0);
   const result = useRef(/** @type {any} */ (null));
   const box = useRef(/** @type {any} */ (null));
   useEffect(() => result.current?.scrollIntoView({ block: "start" }), [seen]);
@@ -91,12 +94,14 @@ export function Form({ schema, act, done, value = {}, edited, formKey = "", butt
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
     if (!act || isSubmitting.current) return;
+    const isRetry = sent.current === drafts && Date.now() - submittedAt.current < RETRY_PERIOD_MS;
+    if (!isRetry) submittedAt.current = Date.now();
     sent.current = drafts;
     isSubmitting.current = true;
     setBusy(true);
     let isSaved = false;
     try {
-      await attempted(async (given) => (isSaved = await saveOrMerge(() => act(given))));
+      await attempted(async (given) => (isSaved = await saveOrMerge(() => act(given, submittedAt.current))));
     } finally {
       isSubmitting.current = false;
       setBusy(false);

@@ -19,7 +19,7 @@ const HOSTS = { label: "their whole hosts" };
 function ends() {
   const times = TIMES.map(({ label, days, at }) => ({ label, time: Date.parse(`${dayOf(new Date(), days).name}T${at}`) }));
   return Object.fromEntries([
-    ...SPANS.map(({ label, hours }) => [label, () => Date.now() + hours * HOUR]),
+    ...SPANS.map(({ label, hours }) => [label, (/** @type {number} */ now) => now + hours * HOUR]),
     ...times.filter(({ time }) => time > Date.now()).slice(0, 2).map(({ label, time }) => [label, () => time]),
   ]);
 }
@@ -49,8 +49,8 @@ export async function maintain(targets, isWhole = false) {
     covers: { title: "Covers", enum: [OWN.label, HOSTS.label], default: (isWhole ? HOSTS : OWN).label },
     ...(await windowForm(["reason", "excuses_downtime"])).properties,
   };
-  const windowOf = (/** @type {Record<string, any>} */ { ending, stop, covers, ...rest }) =>
-    ({ ...coverOf(targets, covers === HOSTS.label), stop: stop ?? new Date(choices[ending]()).toISOString(), timezone: ownZone(), ...rest });
+  const windowOf = (/** @type {Record<string, any>} */ { ending, stop, covers, ...rest }, now = Date.now()) =>
+    ({ ...coverOf(targets, covers === HOSTS.label), stop: stop ?? new Date(choices[ending](now)).toISOString(), timezone: ownZone(), ...rest });
   const about = targets.length > 1 ? t("{action}: {count} alarms", { action: t("Maintenance"), count: number(targets.length) }) : t("Maintenance");
-  ask(about, { properties, required: ["stop"] }, (given) => create(windowOf(given)), { subject: targets.map((target) => target.entity_id).join(), button: t("Start maintenance"), effect: (given) => previewOf(windowOf(given)) });
+  ask(about, { properties, required: ["stop"] }, (given, submittedAt) => create(windowOf(given, submittedAt)), { subject: targets.map((target) => target.entity_id).join(), button: t("Start maintenance"), effect: (given) => previewOf(windowOf(given)) });
 }
