@@ -95,7 +95,9 @@ function parsed(text) {
 export async function call(method, path, { keyField, ...options } = {}) {
   const { query, body, headers, signal } = options;
   if (method !== "GET") await writes.review({ method, path, body });
-  const isGuarded = method !== "GET" && !signal && !(body instanceof Blob) && !path.endsWith("/login");
+  // A preview on the path of a write must not make the console forget that write's key.
+  const isPreview = Boolean(query?.dry_run || /** @type {any} */ (body)?.dry_run);
+  const isGuarded = method !== "GET" && !isPreview && !signal && !(body instanceof Blob) && !path.endsWith("/login");
   if (!isGuarded) return request(method, path, options);
   return writeOnce(path, JSON.stringify([method, query, body, headers]), async ({ key, isRetry }) => {
     const keyed = { query, body: keyField ? Object.assign({ [keyField]: key }, body) : body, headers: { ...headers, "Idempotency-Key": key } };
