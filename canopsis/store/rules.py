@@ -249,7 +249,12 @@ def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | Non
         if rev is not None and rev != (old["rev"] if old else 0):
             return None
         document = _stored_document(change, old)
-        _keep_past(db, [old] if old else [], change.at, session)
+        if old and old["rule"] == change.document:
+            # A window that is saved unchanged goes on, and has no earlier version.
+            document.pop("since", None)
+            document |= {"since": old["since"]} if "since" in old else {}
+        elif old:
+            _keep_past(db, [old], change.at, session)
         db[COLLECTION].replace_one({"_id": key}, document, upsert=True, session=session)
         return document
 

@@ -220,7 +220,8 @@ export async function askForChange(service, done) {
   const edited = new EditedItem(pathOf(service.id), service, toForm);
   const others = (await optionalItems(BUSINESS_SERVICES)).filter((each) => each.id !== service.id);
   const save = async (/** @type {Values} */ given) => {
-    const store = (/** @type {Values} */ body) => edited.save(body);
+    const store = (/** @type {Values} */ body) =>
+      edited.save(body.needs === "all" && !edited.data.needs ? { ...body, needs: undefined } : body);
     await saveWithGroups({ ...fromForm(given), id: service.id }, others, store);
     done();
   };

@@ -14,10 +14,11 @@ import { fetchEffect, PagingEffect, runConfirmed } from "./paging_effect.js";
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
  *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>,
  *   request?: (given: Record<string, any>) => any,
- *   edited?: import("./edited_item.js").EditedItem, subject?: string}} [options] those of a form;
+ *   edited?: import("./edited_item.js").EditedItem, skipsUnchanged?: boolean, subject?: string}} [options] those of a form;
  *   `subject` identifies what it is about, if the title and the open item do not
  */
 export function ask(title, schema, act, { subject, ...options } = {}) {
+  if (options.edited) options.edited.schema = schema;
   const formKey = formKeyOf(title, subject ?? options.edited?.path);
   open(title, (done) => html`<${Form} schema=${schema} act=${act} done=${done} formKey=${formKey} ...${options} />`);
 }

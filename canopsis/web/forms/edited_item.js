@@ -1,9 +1,13 @@
 /** A stored item that a form edits. A write fails with 412 if somebody else has changed the item since it was read. */
-import { call, getOne } from "../base/api.js";
+import { address, call, fetched, getOne } from "../base/api.js";
+import { hasRoundedInteger, omitAddedDefaults, restoreDigits } from "./stored_values.js";
 
 /** @typedef {Record<string, any>} Item */
 
 export class EditedItem {
+  /** @type {import("../base/document.js").Schema} that of its form, which `ask` sets */
+  schema = {};
+
   /**
    * @param {string} path of the item in the API
    * @param {Item} data the item as it was read; empty if it is not stored yet
@@ -28,8 +32,10 @@ export class EditedItem {
     this.data = await getOne(this.path);
   }
 
-  /** @param {Item} body @param {string} [method] */
-  save(body, method = "PUT") {
+  /** @param {Item} values @param {string} [method] */
+  async save(values, method = "PUT") {
+    let body = method === "PUT" ? omitAddedDefaults(this.schema, values, this.data) : values;
+    if (hasRoundedInteger(body)) body = restoreDigits(body, (await fetched(address(this.path))).text);
     return call(method, this.path, { body, headers: this.precondition });
   }
 }

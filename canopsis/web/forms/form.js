@@ -6,6 +6,7 @@ import { RETRY_PERIOD_MS } from "../base/writes.js";
 import { fieldsOf, valuesOf } from "./draft.js";
 import { EditingNotice, useEditing } from "./editing.js";
 import { Fields, ownerOf } from "./fields.js";
+import { isSameDraft } from "./merge.js";
 import { LivePagingEffect } from "./paging_effect.js";
 import { yamlIsThere } from "./source.js";
 
@@ -18,7 +19,7 @@ const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: ((given: Values, submittedAt: number) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
- *   edited?: import("./edited_item.js").EditedItem, formKey?: string,
+ *   edited?: import("./edited_item.js").EditedItem, formKey?: string, skipsUnchanged?: boolean,
  *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>,
  *   request?: (given: Values) => any}} props
  *   `act` must use `submittedAt` in place of the clock, so that a retry is the same request;
@@ -26,8 +27,9 @@ const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
  *   on request; `effect` does both, and what it returns always stands beside the fields. Without `act`, the form only shows the effect.
  *   `edited` takes the place of `value` for a stored item. Unsaved changes are kept under `formKey`.
+ *   With `skipsUnchanged`, a form in which nothing was changed only closes.
  */
-export function Form({ schema, act, done, value = {}, edited, formKey = "", button = t("Confirm"), check, preview, effect: ownEffect, request }) {
+export function Form({ schema, act, done, value = {}, edited, formKey = "", skipsUnchanged = false, button = t("Confirm"), check, preview, effect: ownEffect, request }) {
   /** @type {typeof ownEffect} */
   const effect = ownEffect ?? schema["x-effect"];
   const editing = useEditing({ schema, values: edited?.formValues ?? value, formKey: act ? formKey : "", isStoredItem: Boolean(edited) });
@@ -94,6 +96,7 @@ export function Form({ schema, act, done, value = {}, edited, formKey = "", butt
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
     if (!act || isSubmitting.current) return;
+    if (skipsUnchanged && Object.keys(drafts).every((name) => isSameDraft(drafts[name], editing.base[name]))) return finish();
     const isRetry = sent.current === drafts && Date.now() - submittedAt.current < RETRY_PERIOD_MS;
     if (!isRetry) submittedAt.current = Date.now();
     sent.current = drafts;

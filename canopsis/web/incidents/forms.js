@@ -65,7 +65,7 @@ export async function askToEdit(incident, done) {
   const pages = incident.open && mayPublish() ? await loadOngoingPages(incident) : "";
   const summary = (/** @type {Item} */ values) =>
     pages && values.phase === "resolved" && t("It is shown as resolved on {pages}, and the subscribers get a mail.", { pages });
-  ask(t("Edit"), { properties, required: ["title"], "x-summary": summary }, save, { value, button: t("Save") });
+  ask(t("Edit"), { properties, required: ["title"], "x-summary": summary }, save, { value, skipsUnchanged: true, button: t("Save") });
 }
 
 /** @param {Item} incident @param {{name: string, label: string}} role @param {() => void} done */

@@ -131,5 +131,9 @@ function editChannel(own, index, reload) {
     await reload();
   };
   const timezone = contact.timezone || Intl.DateTimeFormat().resolvedOptions().timeZone;
-  ask(title, { properties }, save, { value: { ...channel, after, phone: contact.phone, timezone }, button: t("Save") });
+  ask(title, { properties }, save, {
+    value: { ...channel, after, phone: contact.phone, timezone },
+    skipsUnchanged: index < channels.length,
+    button: t("Save"),
+  });
 }

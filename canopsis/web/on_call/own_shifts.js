@@ -123,7 +123,7 @@ export function Reminders({ contact: { remind = [] }, done }) {
   };
   const value = { remind: remind.length ? remind : ["1d", "1h"] };
   const times = remind.join(", ");
-  const edit = () => ask(t("Shift reminders"), { properties }, save, { value, button: t("Save") });
+  const edit = () => ask(t("Shift reminders"), { properties }, save, { value, skipsUnchanged: remind.length > 0, button: t("Save") });
   return html`<button type="button" onClick=${edit}>
     ${remind.length ? t("Reminders: {times} before", { times }) : t("Remind me of my shifts")}</button>`;
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { me } from "../../../../canopsis/web/base/me.js";
 import { draftsOf, valuesOf } from "../../../../canopsis/web/forms/draft.js";
 import { mergeDrafts, withDraft } from "../../../../canopsis/web/forms/merge.js";
+import { omitAddedDefaults, restoreDigits } from "../../../../canopsis/web/forms/stored_values.js";
 import { keepEdits, readEdits } from "../../../../canopsis/web/forms/unsaved.js";
 
 const TEXT = { type: "string", default: "" };
@@ -60,4 +61,27 @@ test("one user does not get the edits of another", () => {
 
 test("blanks do not fill a required field", () => {
   assert.throws(() => valuesOf(SCHEMA, draftsWith({ name: "  " })), { field: "name" });
+});
+
+test("an edit adds no default that the item did not have, also in its parts and lists", () => {
+  const part = { properties: { timeout: { default: 10 }, verify: { default: true } } };
+  const schema = { required: ["name"], properties: { name: { default: "a" }, grace: { default: "5m" }, part, steps: { items: part } } };
+  const body = { name: "a", grace: "5m", part: { timeout: 10, verify: false }, steps: [{ timeout: 10, verify: true }] };
+  assert.deepEqual(omitAddedDefaults(schema, body, { steps: [{ timeout: 30 }] }), {
+    name: "a",
+    part: { verify: false },
+    steps: [{ timeout: 10 }],
+  });
+});
+
+test("an edit keeps all digits of a large integer that it has not changed", () => {
+  const response = '{"data": [{"rows": {"a": 1750000000000000001, "b": 1750000000000000002}}]}';
+  const { rows } = JSON.parse(response).data[0];
+  assert.equal(JSON.stringify(restoreDigits({ rows: { ...rows, b: 5 } }, response)), '{"rows":{"a":1750000000000000001,"b":5}}');
+});
+
+test("a stored item without a time zone is shown in UTC, not in the browser's zone", () => {
+  const schema = { properties: { timezone: { type: "string", format: "x-zone" } } };
+  process.env.TZ = "Asia/Tokyo";
+  assert.deepEqual([draftsOf(schema, { rev: 1 }).timezone.given, draftsOf(schema).timezone.given], ["UTC", "Asia/Tokyo"]);
 });
