@@ -116,7 +116,14 @@ def serving(
 @contextmanager
 def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, **servers) -> Iterator[ConsoleSite]:
     """Start a site, and stop its processes at the end. ``servers`` are passed to ``serving``."""
-    with serving(folder, pool, **servers) as site, ExitStack() as stack:
+    with serving(folder, pool, **servers) as site, engines_running(site, engines):
+        yield site
+
+
+@contextmanager
+def engines_running(site: ConsoleSite, engines: tuple[str, ...]) -> Iterator[None]:
+    """Start the engines of a site, and stop them at the end."""
+    with ExitStack() as stack:
         web = site.web
         write_files(
             web.prefix,
@@ -129,7 +136,7 @@ def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, 
             stack.callback(engine.wait, 60)
             stack.callback(engine.terminate)
         eventually(lambda: _is_ready(web, engines))
-        yield site
+        yield
 
 
 def _is_ready(web: Web, engines: tuple[str, ...]) -> bool:
