@@ -1,10 +1,11 @@
 """Regenerates the pictures of the manual from ``canopsis demo``: python -m tests.console.screenshots
 
-That includes the README's animation. With --all FOLDER, it also saves every screen in light, in dark, in French and on
-a phone, to look through after a change, and fails if axe-core finds anything or a page scrolls sideways.
+That includes the README's animation. With --all FOLDER, it also saves every screen and the main dialogs with long
+names, at two widths, in both languages, light and dark. It fails if axe-core finds anything or a page scrolls sideways.
 """
 
 import argparse
+import json
 import re
 import shutil
 import sys
@@ -21,13 +22,46 @@ from canopsis.demo.scenes import play_scenes
 from tests.console import animation
 from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
-from tests.console.console_site import WITH_SENDER, ConsoleSite, running
+from tests.console.console_site import WITH_SENDER, ConsoleSite, check, running
+from tests.console.form_finder import FormFinder, FormPath
 from tests.support.checkout import ROOT
 from tests.support.server_pool import ServerPool
 from tests.support.servers import eventually
 
 IMAGES = ROOT / "docs" / "images"
-VARIANTS = {"light": {}, "dark": {"color_scheme": "dark"}, "french": {"locale": "fr-FR"}, "phone": PHONE}
+VARIANTS = {
+    f"{width}-{locale}": {"locale": locale, **device}
+    for width, device in ((1280, {"viewport": {"width": 1280, "height": 720}}), (390, PHONE))
+    for locale in ("en-GB", "fr-FR")
+}
+LONG_HOST = "eu-west-3-production-customer-billing-postgres-0042.example.org"
+LONG_NAMES = {
+    "teams/demo-network": "Network and Data Centre Operations, Europe, Middle East and Africa",
+    "contacts/demo-claire": "Claire-Éléonore Dubois de La Rochefoucauld-Montmorency",
+    "business-services/demo-warehouse": "Warehouse management and international shipping (production)",
+}
+DIALOGS = {
+    "console-alarms": ("Snooze", "Assign", "Maintenance", "Page somebody else"),
+    "console-incident": ("Edit",),
+    "on-call": ("Edit", "Add an override"),
+    "console-escalation": ("Edit", "Delete"),
+    "console-maintenance": ("Edit",),
+    "maintenance": ("Plan maintenance",),
+    "console-business-services": ("Edit",),
+    "console-people": ("Edit",),
+    "console-teams": ("Edit", "Delete"),
+    "console-runbooks": ("Edit",),
+    "console-status-pages": ("Edit",),
+    "console-hosts": ("Edit",),
+    "setup": ("Choose a tool",),
+    "notification-rules": ("Try",),
+    "receivers": ("New",),
+    "event-filters": ("New",),
+    "people": ("Add a person",),
+    "roles": ("New",),
+}
+"""The buttons that open the main dialogs, by the picture that shows them."""
+FRENCH = json.loads((ROOT / "canopsis/web/languages/fr.json").read_text())
 STATUS_PAGE = f"/status-page/{business_services.STATUS_PAGE}"
 
 
@@ -71,7 +105,20 @@ def pictures_of_every_screen(site: ConsoleSite) -> dict[str, str]:
     for name in ("runs", "runbooks", "jobs", "status-pages", "people", "notifications"):
         first = site.web.get(f"/api/v1/{name}").json["data"][0]
         details[f"console-{name}"] = f"{screens[name]}&item={first.get('id') or first['_id']}"
+    del details["console-rule"]
+    details["console-teams"] = f"{screens['teams']}&item=demo-network"
+    details["console-long-host"] = f"{screens['hosts']}&item=component:{LONG_HOST}"
     return screens | details
+
+
+def add_long_names(site: ConsoleSite):
+    for path, name in LONG_NAMES.items():
+        assert site.web.call("PATCH", f"/api/v1/{path}", "admin", {"name": name}).status == 200, path
+    output = f"CRITICAL: https://{LONG_HOST}/internal/health?verbose=true did not respond within 30 seconds"
+    site.send(
+        check(LONG_HOST, 2, "replication-lag-of-the-secondary-in-the-other-region", output=output, team="demo-network")
+    )
+    eventually(lambda: site.alarms(f"&component={LONG_HOST}"))
 
 
 def show(visitor: Visitor, path: str):
@@ -101,11 +148,35 @@ def record_story(visitor: Visitor):
     animation.save(frames, IMAGES / "demo.png")
 
 
+def save_views(visitor: Visitor, pictures: dict[str, str], folder: Path) -> Iterator[str]:
+    """Save each screen and each main dialog in light and dark. Yield the name of each while it is shown."""
+    page, finder = visitor.page, FormFinder(visitor)
+    is_french = page.evaluate("document.documentElement.lang") == "fr"
+
+    def save(name: str) -> str:
+        page.locator(".toast button.quiet").evaluate_all("buttons => buttons.forEach(button => button.click())")
+        for scheme in ("dark", "light"):
+            page.emulate_media(color_scheme=scheme)
+            page.screenshot(path=folder / scheme / f"{name}.png", animations="disabled")
+        return name
+
+    for name, path in sorted(pictures.items(), key=lambda picture: picture[1] == STATUS_PAGE):
+        query = path.partition("?")[2]
+        if query:
+            finder.show(query)
+        else:
+            show(visitor, path)
+        yield save(name)
+        for label in DIALOGS.get(name, ()):
+            area = "details" if "item=" in query else "screen"
+            assert finder.follow(FormPath(query, area, (FRENCH[label] if is_french else label,))), (name, label)
+            yield save(f"{name}-{label}")
+
+
 def check_screens(visitor: Visitor, pictures: dict[str, str], folder: Path) -> Iterator[str]:
     """Save the pictures in the folder of a variant, and yield what is wrong with their screens."""
-    for name, path in pictures.items():
-        take(visitor, name, path, folder)
-        problems = visitor.accessibility_violations(["dark" if folder.name == "dark" else "light"])
+    for name in save_views(visitor, pictures, folder):
+        problems = visitor.accessibility_violations(["light", "dark"])
         if visitor.page.evaluate("document.documentElement.scrollWidth") > visitor.page.viewport_size["width"]:
             problems.append("the page scrolls sideways")
         yield from (f"{folder.name}/{name}: {problem}" for problem in problems)
@@ -133,6 +204,7 @@ def main() -> str | None:
         with visiting(browser, site, storage_state=session, **PHONE) as visitor:
             take(visitor, "console-phone", "/console?screen=overview", IMAGES)
         problems = []
+        add_long_names(site)
         for variant, options in VARIANTS.items() if arguments.all else ():
             with visiting(browser, site, storage_state=session, strict=False, **options) as visitor:
                 problems += check_screens(visitor, pictures_of_every_screen(site), arguments.all / variant)
