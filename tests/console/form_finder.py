@@ -5,10 +5,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from urllib.parse import urlsplit
 
-from playwright.sync_api import Locator, Request, Route
+from playwright.sync_api import Locator, Route
 
 from tests.console.browser import Visitor
-from tests.support.servers import eventually
+from tests.support.checkout import ROOT
 
 _PREVIEW = re.compile(r'/(login|paging-effect|preview|try|plan|convert|suggestions/replay)[? ]|dry_run(=|":)true')
 """These requests use POST, but change no data."""
@@ -41,7 +41,12 @@ for (const [owner, name] of [[window, "fetch"], [Response.prototype, "text"]]) {
     return original.apply(this, values).finally(() => (openRequests -= 1));
   };
 }"""
-_AWAIT_QUIET_FRAMES = """async () => {
+_WEB = ROOT / "canopsis" / "web"
+_MODULES = [str(path.relative_to(_WEB)) for path in _WEB.rglob("*.js") if not path.name.endswith("worker.js")]
+_AWAIT_REST = """async modules => {
+  // A module that is loaded on demand would delay a dialog, and the page cannot see that request.
+  const folder = new URL(document.documentElement.dataset.files, location);
+  await (window.allModules ??= Promise.all(modules.map(name => import(`${folder}/${name}`))));
   for (let frames = 0; frames < 3; frames = openRequests ? 0 : frames + 1) await new Promise(requestAnimationFrame);
 }"""
 
@@ -70,23 +75,12 @@ class FormFinder:
     def __init__(self, visitor: Visitor):
         self.page = visitor.page
         self.on_write: Callable[[Route], None] | None = None
-        self._loading_modules: set[Request] = set()
         self._shown = ("", "")
-        self.page.on("request", self._record_start)
-        self.page.on("requestfinished", self._record_end)
-        self.page.on("requestfailed", self._record_end)
         self.page.route("**/api/v1/**", self._handle)
         self.page.add_init_script(_COUNT_REQUESTS)
         visitor.open("screen=config")
         self.page.locator("main").wait_for()
         self.await_rest()
-
-    def _record_start(self, request: Request):
-        if request.resource_type == "script" and not request.url.endswith("/worker.js"):
-            self._loading_modules.add(request)
-
-    def _record_end(self, request: Request):
-        self._loading_modules.discard(request)
 
     def _handle(self, route: Route):
         request = route.request
@@ -106,13 +100,7 @@ class FormFinder:
 
     def await_rest(self):
         """Wait until the page has its responses, and has drawn them."""
-
-        def is_at_rest() -> bool:
-            was_idle = not self._loading_modules
-            self.page.evaluate(_AWAIT_QUIET_FRAMES)
-            return was_idle and not self._loading_modules
-
-        eventually(is_at_rest)
+        self.page.evaluate(_AWAIT_REST, _MODULES)
 
     def show(self, query: str):
         """Show a screen from scratch, without loading the page again."""

@@ -323,11 +323,13 @@ def tester(browser, site):
 
 @pytest.fixture(scope="module")
 def paths(tester):
-    paths = tester.find_forms()
+    return tester.find_forms()
+
+
+def test_a_form_is_found_on_each_screen_that_creates_items(paths):
     creating_screens = re.findall(r'name: "([\w-]+)".* create: ', (ROOT / "canopsis/web/screens.js").read_text())
     found = {screen_of(path) for path in paths if path.area == "screen"}
     assert {f"screen={screen}" for screen in creating_screens} - found == set()
-    return paths
 
 
 def test_a_form_that_is_saved_unchanged_changes_nothing(tester, paths):

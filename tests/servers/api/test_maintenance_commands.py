@@ -239,6 +239,8 @@ def test_adding_editing_or_deleting_a_window_leaves_past_availability_as_it_was(
     assert excused_hours() == 0
     plan_in_advance(db)
     assert excused_hours() == 2
+    site.data("PUT", "/maintenance-windows/w", window)
+    assert (excused_hours(), db.past_rules.count_documents({})) == (2, 0)
     site.data("PUT", "/maintenance-windows/w", window | {"stop": "2026-03-24T09:00:00Z"})
     assert excused_hours() == 2
     site.data("DELETE", "/maintenance-windows/w")

@@ -36,6 +36,14 @@ test("two equal writes at once are one request", async () => {
   assert.equal(requests.length, 1);
 });
 
+test("a preview between a lost write and its retry does not make the retry a new write", async () => {
+  respondWith(LOST, 200, 201);
+  await assert.rejects(comment());
+  await post("/comments", { message: "hello", dry_run: true });
+  await comment();
+  assert.equal(requests[2].key, requests[0].key);
+});
+
 test("an equal write after a confirmed one is a new write", async () => {
   respondWith(201, 201);
   await comment();
