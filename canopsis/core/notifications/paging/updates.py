@@ -583,15 +583,21 @@ class Updater:
         """Return the other alarms that a resolution is also about, or that fail on without their cause."""
         named = {entity_id for entry in subscriber.thread for entity_id in entry.mentions}
         others = (member for member in self._group.members if member.alarm.entity_id != self._member.alarm.entity_id)
-        followers = {problem.member for problem in self._problems if problem.timeline.is_failing}
         if self._member.is_open:
             failing = (member for member in others if member.phase.cause == self._member.alarm.id and member.state)
             return [RelatedAlarm(member.alarms, member.state) for member in failing]
         return [
             RelatedAlarm(member.alarms, member.state)
             for member in others
-            if member in followers or (member.alarm.entity_id in named and not member.state)
+            if self._has_outlasted(member) or (member.alarm.entity_id in named and not member.state)
         ]
+
+    def _has_outlasted(self, other: Member) -> bool:
+        """Whether an alarm was a follower and still fails, even if it pages nobody or has another cause by now."""
+        began_at = other.find_last_failure(NEVER)
+        return other.phase.is_failing and any(
+            stay.cause is self._member and began_at < stay.end for stay in other.stays
+        )
 
 
 def _newest_claims(thread: Sequence[LogEntry]) -> tuple[Claim, ...]:

@@ -242,3 +242,11 @@ def test_a_new_alert_ends_the_acknowledgement_that_a_pager_was_sent_for_its_own_
     site.act("ack", alert_fingerprint="orders")
     site.fire("stock", team="ann")
     assert (site.last.context.occasion, site.last.context.resumed_after) == ("resumed", "acknowledged")
+
+
+def test_the_resolution_of_a_cause_does_not_claim_that_a_follower_has_cleared_which_pages_nobody():
+    site = Site(rule(after=0))
+    site.check("sw")
+    site.check("db", state=1, parent="sw")
+    site.end("sw")
+    assert site.last.subject == "Resolved: sw"
