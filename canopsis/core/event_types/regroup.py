@@ -44,7 +44,7 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
     elif old is not None and not stays_with_similar:
         draft.step(LEAVE, SYSTEM, alarm.state, old.name)
     draft.set(cause=new, followers=wanted.followers)
-    if alarm.cause_id and not draft.current().cause_id:
+    if alarm.cause_id and draft.current().cause_id != alarm.cause_id:
         _end_inherited_marks(draft)
     if draft.fields:
         draft.set(regrouped_at=min(event.timestamp, now))
@@ -63,7 +63,7 @@ def open_as_follower(opening: Change, cause: Cause, now: float) -> Change:
 def _end_inherited_marks(draft: Draft) -> None:
     """End the acknowledgement or snooze that an active alarm got from its group, as it leaves the group.
 
-    From then on, the alarm counts as a new problem.
+    That includes a move to another cause, which nobody may have acknowledged.
     """
     alarm = draft.alarm
     for name in ("ack", "snooze"):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
 from canopsis.core.notifications.messages.message_reasons import explain
 from canopsis.core.on_call.contact import Contact
@@ -250,3 +251,13 @@ def test_the_resolution_of_a_cause_does_not_claim_that_a_follower_has_cleared_wh
     site.check("db", state=1, parent="sw")
     site.end("sw")
     assert site.last.subject == "Resolved: sw"
+
+
+def test_a_follower_loses_the_acknowledgement_of_its_cause_when_it_moves_to_another():
+    site = Site(rule(after=0, pattern={"resource": "sql"}))
+    site.check("sw")
+    site.check("db", parent="sw")
+    site.check("db/sql")
+    site.act("ack", "sw")
+    site.act("ack", "db/sql", **{WITH_CAUSE: True})
+    assert "db opened > pager" in site.end("sw") + site.wait(10 * MINUTE)
