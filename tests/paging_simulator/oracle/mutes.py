@@ -124,6 +124,11 @@ def add_action(facts: Facts, problems: list[Problem], action: Action, covered: d
         check.add_mute(mute._replace(certain=certain, ends=mute.ends + of_cause.ends, is_inherited=True))
 
 
+def list_departures(check: Check) -> list[float]:
+    """Return when a check left the group of a cause, also for that of another."""
+    return [at for periods in check.listed_under.values() for at in periods.ends]
+
+
 def end_with_group(mute: Mute, check: Check) -> Mute:
     """End the mute of a group for a check that leaves it while failing. After a recovery, that can wait."""
     action = mute.action
@@ -131,7 +136,7 @@ def end_with_group(mute: Mute, check: Check) -> Mute:
         return mute
     end = mute.periods.ends[0]
     if action.action != "cancel":
-        left_at = (at for at in union(check.listed_under.values()).ends if check.state_at(at))
+        left_at = (at for at in list_departures(check) if check.state_at(at))
         end = min(end, next_after(left_at, action.at))
     if end not in mute.ends and (grace := grace_periods(check).span_at(end - 0.01)):
         end = min(grace[1], max(mute.ends, default=inf))
@@ -166,7 +171,7 @@ def find_mute(facts: Facts, problems: list[Problem], action: Action, check: Chec
             may_end += [action.at + rule.ack_timeout for rule, _ in saved_rules(facts) if rule.ack_timeout]
     if not action.states and not action.with_cause and is_own:
         # What a follower's team does from a page about the cause may end with that cause, or go on.
-        may_end += union(check.listed_under.values()).ends
+        may_end += list_departures(check)
     may_end = [at for at in may_end if action.at < at < min(end, closed) and check.state_at(at)]
     # A snooze ends with its alarm, so a check that returns while it would still run is no longer muted.
     may_end += [at for at in [check.next_new_problem(closed)] if at < end]
