@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     Act,
     Host,
     Outage,
+    PageByHand,
     Report,
     Rule,
     SaveRule,
@@ -205,5 +206,16 @@ def test_alerts_that_a_silence_took_out_of_their_group_are_paged_by_themselves()
         Report(at("18:04:35.4"), "sw2-h1/pod", CRITICAL, labels={"env": "prod"}),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), states=(CRITICAL,), after=120),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"), Host("sw2-h1", parent="sw2", team="net")),
+        groups_bursts=True,
+    )
+
+
+def test_a_page_by_hand_about_a_similar_alert_does_not_delay_the_first_page():
+    assert_guarantee_holds(
+        Report(at("07:55:39.8"), "sw2-h1/pod", CRITICAL, key="alert100"),
+        Report(at("07:55:41.4"), "sw1-h1/pod", CRITICAL, key="alert102", team="dba"),
+        PageByHand(at("07:59:03.65"), "sw1-h1/pod", to="web-chat"),
+        rules=(Rule("rule0", to=("alarm:team",), hours=(at("08:00:00"), at("18:00:00"))),),
+        hosts=(Host("sw1-h1", parent="sw1"), Host("sw2-h1", parent="sw2", team="web")),
         groups_bursts=True,
     )

@@ -17,7 +17,7 @@ from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Claim, Page
 from canopsis.core.notifications.paging.problems import DUPLICATE_WINDOW, Cover, Problem
 from canopsis.core.notifications.recipients.directory import Audience, Destination, Standing, is_ladder
 from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
-from canopsis.core.notifications.rule import DEFAULT_REPEAT, Mode
+from canopsis.core.notifications.rule import BY_HAND, DEFAULT_REPEAT, Mode
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.status import STATES, WEIGHTS
 
@@ -392,6 +392,7 @@ class Escalation:
             if page.entry.subject == subject or page.entry.history in history_ids
             if (page.is_delivered or page.is_pending) and not page.is_outdated
             if page.entry.kind == "page" or self.goal is Goal.REPORT
+            if page.entry.rule != BY_HAND
         ]
 
     def _has_joined_since(self, problem: Problem, name: str, paged_at: float) -> bool:
