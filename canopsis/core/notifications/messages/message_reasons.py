@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from canopsis.core.alarms.alarm import SYSTEM
+from canopsis.core.alarms.alarm import OPERATOR_MARKS, SYSTEM
 from canopsis.core.alarms.muting import ENTER, FLAPS, LEAVE, OPENED
 from canopsis.core.alarms.paging_history import PageRequest
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED, word_of_step
@@ -158,7 +158,8 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
             sentence = f"Since the last message about {title_of(alert)}, {names} failed too."
         case "new_followers":
             alarms = counted(context.new_followers, "related alarm")
-            sentence = f"{title_of(alert)} was acknowledged, but that does not cover {alarms}."
+            action = next((word for name, word in OPERATOR_MARKS.items() if alert.get(name)), "acknowledged")
+            sentence = f"{title_of(alert)} was {action}, but that does not cover {alarms}."
         case "informed":
             names = join_names(context.late_followers, total=context.new_followers) if context.late_followers else ""
             affected = names or counted(context.new_followers, "related alarm")

@@ -7,6 +7,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
+from canopsis.core.alarms.paging_history import NEVER
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, RESOLVED
 from canopsis.core.notifications.messages.context import CAME_BACK_AFTER, MessageContext, Occasion, PastProblem
 from canopsis.core.notifications.paging import ladders
@@ -286,11 +287,13 @@ class _PageBuilder:
         if problem.former_cause is not None:
             return structs.replace(context, occasion="left_group", former_cause=problem.former_cause.alarm.entity_id)
         # In a group of similar alerts, the earlier page may have been about another member.
-        log = self._group.log
-        if problem.cause is self.about and not log.pages_about(self.about.history.id):
-            return context  # Its followers may have been paged, but the cause is news.
-        earlier = [*log.pages_about(self.about.history.id), *log.pages_mentioning(problem.member.alarm.entity_id)]
-        if not any(page.is_delivered and page.entry.destination == self._destination.name for page in earlier):
+        log, name = self._group.log, self._destination.name
+        about_alarm = log.pages_about(self.about.history.id)
+        # The followers of a new cause may have been paged, but the cause is news.
+        is_follower = problem.cause is self.about and problem.member is not self.about
+        earlier = [*about_alarm, *(() if is_follower else log.pages_mentioning(problem.member.alarm.entity_id))]
+        received = [page for page in earlier if page.is_delivered and page.entry.destination == name]
+        if not received or self._is_new_alert(problem, received):
             return context
         if self.about not in (problem.member, problem.cause):
             return structs.replace(context, occasion="new_alerts")
@@ -308,6 +311,13 @@ class _PageBuilder:
             before = next((span for span in reversed(spans) if span.at < problem.timeline.began_at), None)
             reason = "unmatched" if before is not None and before.state else "ok"
         return structs.replace(context, occasion="resumed", resumed_after=reason)
+
+    def _is_new_alert(self, problem: Problem, received: Sequence[Page]) -> bool:
+        """Whether the alerts that a destination knew of have ended, and a new one fires on the same alarm."""
+        entity_id, (_, failing_since) = problem.member.alarm.entity_id, problem.member.find_change(NEVER)
+        was_named = any(problem.alert_id in page.entry.mentions.get(entity_id, ()) for page in received)
+        have_ended = all(page.is_outdated and failing_since <= page.entry.at for page in received)
+        return have_ended and not was_named and problem.member is self.about
 
     def _name_earlier_recipients(self, context: MessageContext) -> MessageContext:
         escalation = self._escalation

@@ -148,3 +148,31 @@ def test_the_first_page_about_a_cause_does_not_call_it_back_because_a_follower_w
     site.wait(2 * MINUTE)
     assert site.check("a") + site.wait(10) == ["a opened > pager"]
     assert reason(site) == ""
+
+
+def test_a_cause_that_fails_for_the_first_time_is_not_back_for_the_team_of_an_earlier_follower():
+    site = Site(rule(after=0, to=["alarm:team"]))
+    site.check("db", team="bob", parent="sw")
+    site.end("db")
+    site.wait(10 * MINUTE)
+    site.check("sw", team="ann")
+    site.check("db")
+    assert site.last.subject == "CRITICAL sw is down: 1 related alarm on 1 host"
+
+
+def test_an_alert_that_has_never_fired_is_not_back():
+    site = Site(rule(after=0))
+    site.fire("DiskFull")
+    site.fire("SlowQueries", 1)
+    site.fire("DiskFull", 0)
+    site.wait(15 * MINUTE)
+    site.fire("CertExpired")
+    assert site.last.subject == "CRITICAL a (2 alerts): CertExpired"
+
+
+def test_a_snooze_is_not_called_an_acknowledgement():
+    site = Site(rule(after=0))
+    site.check("sw")
+    site.act("snooze", "sw", duration=HOUR)
+    site.check("db", parent="sw")
+    assert reason(site) == "sw was snoozed, but that does not cover 1 related alarm."
