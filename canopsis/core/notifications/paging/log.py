@@ -12,7 +12,7 @@ Kind = Literal["page", "past", "update", "resolution"]
 Result = Literal["pending", "delivered", "failed"]
 
 NO_DESTINATION = ""
-"""The destination of an entry that only records a step, because the step needed no message."""
+"""The destination of an entry that only records a step or a resolution that needed no message of its own."""
 
 OWN_NOTIFIER = "(notifier)"
 """The destination of a message that a rule sent with its own notifier."""
@@ -64,6 +64,7 @@ class LogEntry(msgspec.Struct, kw_only=True, omit_defaults=True, gc=False):
         state: The state of the alarm.
         group_state: The worst state among the alarm and the followers that it paged for.
         mentions: The alerts that it names or counts, by entity and alert id. The followers of a cause are not listed.
+        shared_with: For a resolution without a destination, the one that learnt of it with another alarm's.
         result: This is not stored with the entry, but read from the outbox row.
     """
 
@@ -90,6 +91,7 @@ class LogEntry(msgspec.Struct, kw_only=True, omit_defaults=True, gc=False):
     group_state: int = 0
     claims: tuple[Claim, ...] = ()
     mentions: dict[str, dict[str, Mention]] = {}
+    shared_with: str = ""
     result: Result = "pending"
 
     @property
@@ -146,8 +148,9 @@ class Log:
     def _add(self, entry: LogEntry, by_page_id: dict[str, Page]) -> None:
         self._by_history.setdefault(entry.history, []).append(entry)
         threads = self._threads.setdefault(entry.history, {})
+        informed = entry.shared_with or entry.destination
         if entry.kind == "resolution" or "resolve" in entry.happened:
-            threads.pop(entry.destination, None)
+            threads.pop(informed, None)
         elif entry.destination not in (NO_DESTINATION, OWN_NOTIFIER):
             threads.setdefault(entry.destination, []).append(entry)
 
@@ -157,7 +160,7 @@ class Log:
         if entry.kind in ("past", "resolution"):
             for page in self._mentioning.get(entry.entity_id, ()):
                 is_same_alarm = page.entry.entity_id == entry.entity_id and page.entry.at < entry.at
-                page.is_outdated |= is_same_alarm and page.entry.destination == entry.destination
+                page.is_outdated |= is_same_alarm and page.entry.destination == informed
         if entry.kind in ("page", "past"):
             page = by_page_id[entry.page_id or entry.id] = Page(entry, [entry])
             self.pages.append(page)

@@ -16,7 +16,7 @@ from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageCont
 from canopsis.core.notifications.paging import ladders
 from canopsis.core.notifications.paging.escalation import SUMMARY_INTERVAL
 from canopsis.core.notifications.paging.group import Group, Member
-from canopsis.core.notifications.paging.log import Claim, Kind, LogEntry, Mention
+from canopsis.core.notifications.paging.log import NO_DESTINATION, Claim, Kind, LogEntry, Mention
 from canopsis.core.notifications.paging.manual_pages import claim_name, list_requests
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm
 from canopsis.core.notifications.paging.problems import Problem, filter_owners
@@ -400,6 +400,24 @@ class Updater:
             yield from self._send(subscriber, (OPENED, RESOLVED), context=context, rule_id=rule_id, kind="past")
         elif rule := self._find_resolving_rule(subscriber):
             yield from self._send(subscriber, (RESOLVED,), rule_id=rule.rule.id, kind="resolution")
+            yield from self._log_shared_resolutions(subscriber, rule.rule.id)
+
+    def _log_shared_resolutions(self, subscriber: _Subscriber, rule_id: str) -> Iterator[OutgoingMessage]:
+        """Record for the similar alarms that a resolution calls cleared that their own pages are out of date."""
+        name = subscriber.destination.name
+        if self._tracks_each_alarm(subscriber):
+            return
+        for alarms, state in self._list_related(subscriber):
+            alarm = alarms[0]
+            if not state and self._group.log.find_thread(alarm.history.id, name):
+                names = {"history": alarm.history.id, "alarm_id": alarm.id, "entity_id": alarm.entity_id}
+                entry = self._build_entry(Destination(NO_DESTINATION, ""), rule_id, "resolution")
+                yield OutgoingMessage(structs.replace(entry, **names, rev=alarm.history.rev, shared_with=name))
+
+    def _tracks_each_alarm(self, subscriber: _Subscriber) -> bool:
+        """Whether a destination is a pager or a program, which needs a resolution for each alarm that it was sent."""
+        thread, directory = subscriber.thread, self._directory
+        return _uses_any(thread, directory.tracking) or _uses_any(thread, directory.webhooks)
 
     def _find_resolving_rule(self, subscriber: _Subscriber) -> CompiledRule | None:
         """Return the rule that sends a destination its resolution. One that repeats pages always needs it."""
@@ -411,9 +429,8 @@ class Updater:
 
     def _shares_resolution(self, subscriber: _Subscriber) -> bool:
         """Whether a later page about a similar alarm has named this one, so that one resolution can follow for both."""
-        directory, name = self._directory, subscriber.destination.name
-        # A pager or a program keeps track of each alarm that it was sent.
-        if _uses_any(subscriber.thread, directory.tracking) or _uses_any(subscriber.thread, directory.webhooks):
+        name = subscriber.destination.name
+        if self._tracks_each_alarm(subscriber):
             return False
         pages = self._group.log.pages_mentioning(self._member.alarm.entity_id)
         last = next((page for page in reversed(pages) if page.entry.destination == name), None)
@@ -572,6 +589,10 @@ class Updater:
         )
         if kind == "past":
             entry.mentions = {entry.entity_id: {alert.id: Mention(0) for alert in self._history.alerts}}
+        if kind == "resolution":
+            # Its group of similar alerts may have dissolved since, but the destination must learn of all of them.
+            subjects = [earlier.subject for earlier in thread if earlier.subject in self._similar_keys]
+            entry.subject = subjects[-1] if subjects else ""
         if kind != "update" or not entry.state:
             message.related = self._list_related(subscriber)
         if not is_ladder(destination.name):
@@ -594,10 +615,7 @@ class Updater:
 
     def _has_outlasted(self, other: Member) -> bool:
         """Whether an alarm was a follower and still fails, even if it pages nobody or has another cause by now."""
-        began_at = other.find_last_failure(NEVER)
-        return other.phase.is_failing and any(
-            stay.cause is self._member and began_at < stay.end for stay in other.stays
-        )
+        return other.phase.is_failing and any(stay.cause is self._member for stay in other.stays)
 
 
 def _newest_claims(thread: Sequence[LogEntry]) -> tuple[Claim, ...]:

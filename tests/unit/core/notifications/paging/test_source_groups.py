@@ -123,3 +123,28 @@ def test_a_group_that_returns_waits_for_grouping_and_shares_one_page(site):
     assert report_all(site, PODS[:3], then_wait=10) == []
     site.holds = replace(site.holds, grouped_until=None)
     assert report_all(site, [], then_wait=MINUTE) == ["page"]
+
+
+def resolve_after_a_summary(site: Site) -> None:
+    """Page for one pod and then for a second. They share one resolution, which is about the second."""
+    report(site, PODS[0])
+    site.wait(MINUTE)
+    report(site, PODS[1])
+    site.wait(10 * MINUTE)
+    report_all(site, PODS[:2], 0, then_wait=2 * MINUTE)
+    assert site.last.subject.endswith("Its related alarm has cleared.")
+    site.take_pages(0)
+
+
+def test_an_alert_that_a_shared_resolution_called_cleared_pages_when_it_returns(site):
+    resolve_after_a_summary(site)
+    report(site, PODS[0])
+    assert len(site.take_pages(MINUTE)) == 1
+
+
+def test_the_page_for_a_returning_alert_is_not_followed_by_its_earlier_resolution(site):
+    resolve_after_a_summary(site)
+    site.wait(5 * MINUTE)
+    report(site, PODS[0])
+    site.wait(30 * MINUTE)
+    assert site.last.subject.startswith("CRITICAL")
