@@ -81,7 +81,9 @@ def decide(
     updates: list[OutgoingMessage] = []
     for member in members:
         history = member.history
-        if log.entries_about(history.id) or (history.happenings and member.alarm.shape is None):
+        # An acknowledged alarm is handed over even if only the page about its former cause has counted it.
+        is_acknowledged = not member.phase.cause and any(mute.reason == "acknowledged" for mute in member.phase.mutes)
+        if log.entries_about(history.id) or (history.happenings and (member.alarm.shape is None or is_acknowledged)):
             updater = Updater(member, by_alarm.get(member, ()), pages, group)
             updates += updater.find_updates()
             withdrawn |= updater.withdrawn

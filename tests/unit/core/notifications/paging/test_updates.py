@@ -261,3 +261,28 @@ def test_a_follower_loses_the_acknowledgement_of_its_cause_when_it_moves_to_anot
     site.act("ack", "sw")
     site.act("ack", "db/sql", **{WITH_CAUSE: True})
     assert "db opened > pager" in site.end("sw") + site.wait(10 * MINUTE)
+
+
+def test_a_resolution_does_not_say_that_all_have_cleared_while_a_former_follower_fails_again():
+    site = Site(rule(after=0, to=["alarm:team"]))
+    site.check("sw", team="ann")
+    for name, team in (("web1", "web"), ("web2", "web"), ("db", "bob")):
+        site.check(name, team=team, parent="sw")
+    site.wait(100)
+    site.check("db", 0)
+    site.wait(30)
+    site.check("db")
+    site.wait(400)
+    for name in ("sw", "web1", "web2"):
+        site.check(name, 0)
+    site.wait(10 * MINUTE)
+    assert [message.subject for entry, message in site.messages if entry.receiver == BOB][-1] == "Resolved: sw"
+
+
+def test_an_acknowledged_alarm_is_handed_over_after_it_has_outlasted_its_cause():
+    site = Site(rule(after=0, to=["rota:ops"]), now=MONDAY + WEEK - HOUR)
+    site.check("sw")
+    site.check("db", parent="sw")
+    site.act("ack", "db")
+    site.check("sw", 0)
+    assert site.wait(2 * HOUR)[-1:] == [f"db ack > {BOB}"]
