@@ -64,8 +64,10 @@ async function askToRemove({ list, name, ids, needsReplacement, path, tools = []
   const replacement = { ...replacing?.body?.properties.replacement, ...heading, description: "", "x-except": ids };
   const summary = () => html`${cutOff}<p>${t("{name} is still named in:", { name })}</p>
     <ul>${uses.map((use) => html`<li>${ITEM_KINDS[use.kind]?.text(use.name || "…")}</li>`)}</ul>`;
+  // At a retry, the first attempt may have deleted the item.
+  const ignoreMissing = (/** @type {import("../base/api.js").Problem} */ error) => error.status === 404 || Promise.reject(error);
   const replaceAndRemove = async (/** @type {Item} */ body) => {
-    for (const path of body.replacement ? paths : []) await call("PUT", path, { body });
+    for (const path of body.replacement ? paths : []) await call("PUT", path, { body }).catch(ignoreMissing);
     await remove();
   };
   const properties = may(replacing) ? { replacement } : {};
