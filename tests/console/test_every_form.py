@@ -53,10 +53,11 @@ SAMPLES: dict[str, dict[str, str]] = {
     "business-services > New": {"entity": "web-par-1"},
     "computed-metrics > New": {"name": "load", "metric": "load1", "entity": "web-par-1/load", "formula": "load"},
     "I am away|Add an override": {"contact": "demo-claire", "stop": "{in_a_week}"},
+    "I am away": {"replacement": "demo-hugo"},
     "Hand over": {"contact": "demo-claire", "stop": "{in_a_week}"},
     "Make a correction": {"start": "{two_days_ago}", "stop": "{a_day_ago}"},
     "teams > New": {"members": "demo-claire"},
-    "people > |Add people": {"to": "sample{n}@example.org", "mail": "sample{n}@example.org"},
+    "(people|users) > |Add people": {"to": "sample{n}@example.org", "mail": "sample{n}@example.org"},
     "notification-rules > New|Add a rule|report-schedules > New": {"to": "sample@example.org"},
     "receivers > New|Add a chat": {"notifier": "log"},
     "mail-servers > New|Add a mail server": {"host": "smtp.invalid", "sender": "ops@example.org"},
@@ -91,7 +92,10 @@ OTHER_DETAILS = (
 
 EDITED_ITEMS = 4
 
-REMOVES = re.compile("> (Delete|Remove|Withdraw|Let .* go|Resolve|End|Disable|Cancel|Dis|Change password)")
+ADDS = re.compile("> (New|Add|Give|Import)")
+"""Forms behind these buttons add something, so they cannot be saved unchanged."""
+
+REMOVES = re.compile("> (Delete|Remove|Withdraw|Let go|Resolve|End|Disable|Cancel|Dis|Change password)")
 """Forms behind these buttons are submitted last, because other forms need what they remove."""
 
 SHOWS_A_SECRET = re.compile("(tools|keys) > New")
@@ -191,7 +195,8 @@ class FormTester:
         return paths + [path for query in details for path in self.finder.find_forms(query, "details")]
 
     def open(self, path: FormPath) -> Locator:
-        if not self.finder.has_form(path):
+        # The choices of one question, such as which periods of a window to change, exclude each other.
+        if len(path.buttons) > 1 or not self.finder.has_form(path):
             self.restore()
             assert self.finder.has_form(path), f"{path}: the form is gone"
         return self.finder.unfold_form(path)
@@ -323,7 +328,8 @@ def tester(browser, site):
 
 @pytest.fixture(scope="module")
 def paths(tester):
-    return tester.find_forms()
+    # A dry run saves nothing.
+    return [path for path in tester.find_forms() if path.buttons != ("Try",)]
 
 
 def test_a_form_is_found_on_each_screen_that_creates_items(paths):
@@ -334,7 +340,7 @@ def test_a_form_is_found_on_each_screen_that_creates_items(paths):
 
 def test_a_form_that_is_saved_unchanged_changes_nothing(tester, paths):
     tester.restore()
-    edits = [path for path in paths if path.buttons and not REMOVES.search(str(path))]
+    edits = [path for path in paths if path.buttons and not (ADDS.search(str(path)) or REMOVES.search(str(path)))]
     edits += tester.list_edits_of_other_items(paths)
     assert [problem for path in edits for problem in tester.save_unchanged(path)] == []
 
