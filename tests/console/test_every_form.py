@@ -32,7 +32,7 @@ _HOST = {"Field": "component", "Value": "sample{n}"}
 _TEXTS = ("name", "title", "message", "summary", "reason", "description", "New comment", "Private note")
 SAMPLES: dict[str, dict[str, str]] = {
     "": {"id": "sample-{n}"} | dict.fromkeys(_TEXTS, "Sample {n}"),
-    "> Delete": {"replacement": "the first"},
+    "> (Delete|Let go)": {"replacement": "the first"},
     "Edit hook": {"after": "5m"},
     "Reminders": {"remind": "2h"},
     "(rules|filters|mappers|runbooks) > New|Add a rule": _HOST,
