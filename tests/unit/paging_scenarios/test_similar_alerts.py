@@ -3,12 +3,16 @@
 from tests.paging_simulator.scenario import (
     CRITICAL,
     OK,
+    UNKNOWN,
     WARNING,
+    Absence,
     Act,
     Host,
     Outage,
+    Override,
     PageByHand,
     Report,
+    Rota,
     Rule,
     SaveRule,
     Step,
@@ -217,5 +221,56 @@ def test_a_page_by_hand_about_a_similar_alert_does_not_delay_the_first_page():
         PageByHand(at("07:59:03.65"), "sw1-h1/pod", to="web-chat"),
         rules=(Rule("rule0", to=("alarm:team",), hours=(at("08:00:00"), at("18:00:00"))),),
         hosts=(Host("sw1-h1", parent="sw1"), Host("sw2-h1", parent="sw2", team="web")),
+        groups_bursts=True,
+    )
+
+
+def test_a_handover_does_not_wait_for_the_summary_of_similar_alerts():
+    assert_guarantee_holds(
+        Absence(at("15:11:50"), at("17:24:19"), "dave"),
+        Report(
+            at("15:40:12.3"),
+            "sw1-h1/pod",
+            WARNING,
+            key="alert101",
+            format="alertmanager",
+            replica="a",
+            labels={"severity": "warning"},
+            started=at("15:40:12.3"),
+        ),
+        Report(
+            at("15:40:16.1"),
+            "sw1-h0/pod",
+            WARNING,
+            key="alert100",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "warning"},
+            started=at("15:40:16.1"),
+        ),
+        Report(
+            at("15:41:39.2"),
+            "sw2-h1/pod",
+            CRITICAL,
+            key="alert106",
+            format="alertmanager",
+            labels={"severity": "critical"},
+            started=at("15:41:39.2"),
+        ),
+        Absence(at("15:42:36"), at("18:22:06"), "bob"),
+        Override(at("15:45:14"), at("16:11:06"), "dba", "carol"),
+        rules=(
+            Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),
+            Rule("rule1", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),
+        ),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="net"),
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("sw2-h1", parent="sw2", team="web"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 28800),
+        ),
         groups_bursts=True,
     )

@@ -364,7 +364,8 @@ class Escalation:
         earlier = self._list_pages_about_subject(name, new)
         fallbacks = (claim for page in earlier if page.entry.occasion == "fallback" for claim in page.entry.claims)
         is_first_fallback = occasion == "fallback" and all(claim.rule != self.rule_id for claim in fallbacks)
-        if occasion == "escalation" or is_first_fallback or not earlier or self.request is not None:
+        is_handover = occasion == "handover" and any(problem.was_paged_by_name for problem in new)
+        if occasion == "escalation" or is_handover or is_first_fallback or not earlier or self.request is not None:
             return occasion
         last = earlier[-1].entry
         have_joined = all(self._has_joined_since(problem, name, last.at) for problem in new)
