@@ -274,3 +274,16 @@ def test_a_handover_does_not_wait_for_the_summary_of_similar_alerts():
         ),
         groups_bursts=True,
     )
+
+
+def test_similar_alerts_that_get_a_late_cause_still_escalate_in_one_page():
+    hosts = tuple(Host(f"web{number}", parent="sw1", team="web") for number in range(3))
+    observations = assert_guarantee_holds(
+        *(Report(at("10:00:00"), f"{host.name}/disk", CRITICAL) for host in hosts),
+        Report(at("10:03:00"), "sw1", CRITICAL),
+        rules=(Rule("page", to=("rota:ops",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=hosts,
+        groups_bursts=True,
+    )
+    escalations = [message for message in observations.messages if "escalation" in message.happened]
+    assert sorted(message.entity.partition("/")[2] for message in escalations) == ["", "disk"]

@@ -3,7 +3,9 @@
 from collections.abc import Collection, Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import dropwhile
 from math import inf
+from operator import attrgetter
 from typing import NamedTuple
 
 import msgspec
@@ -133,8 +135,12 @@ class Member:
 
     @cached_property
     def similar(self) -> str:
-        """The key of its group of similar alerts. For paging, the last member that still fails remains in its group."""
-        for phase in reversed(self.history.phases):
+        """The key of its group of similar alerts.
+
+        For paging, the last member that still fails remains in its group. So does one that has got a cause, for the
+        escalations that it keeps.
+        """
+        for phase in dropwhile(attrgetter("cause"), reversed(self.history.phases)):
             if phase.similar or phase.cause or phase.mutes or not phase.is_failing:
                 return phase.similar
         return ""
