@@ -319,3 +319,26 @@ def test_a_reminder_about_followers_that_outlast_their_cause_is_not_called_a_new
         ),
         database="sw2-h0/sql",
     )
+
+
+def test_a_follower_that_keeps_returning_with_its_cause_does_not_page_again():
+    assert_guarantee_holds(
+        Report(at("15:53:31"), "sw1-h0", CRITICAL),
+        Report(at("15:53:32"), "shop", CRITICAL),
+        Report(at("16:00:31.4"), "sw1-h0", OK),
+        Report(at("16:00:32.4"), "shop", OK),
+        Report(at("16:03:47.2"), "sw1-h0", CRITICAL),
+        Report(at("16:03:48.2"), "shop", CRITICAL),
+        Report(at("16:17:58.5"), "sw1-h0", OK),
+        Report(at("16:17:59.5"), "shop", OK),
+        Report(at("16:19:03.8"), "sw1-h0", CRITICAL),
+        Report(at("16:19:04.8"), "shop", CRITICAL),
+        rules=(Rule("rule1", to=("rota:ops",)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="dba"),
+            Host("sw1-h1", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+            Host("shop", team="web"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )

@@ -22,6 +22,9 @@ RECOVERY_GRACE = 360.0
 """Seconds that the followers of a recovered cause get to report. Retries then still fit in the guaranteed ten minutes.
 """
 
+REJOINING_TIME = 5.0
+"""A follower that fails again is without its cause until grouping has seen it. Up to these seconds, it never left."""
+
 MUTE_MARGIN = 60.0
 """Seconds after its planned end at which a mute is over even if the worker has not said so. Another may follow it."""
 
@@ -278,7 +281,7 @@ def _find_stays(member: Member, causes: Mapping[str, Member]) -> list[Stay]:
         if not is_failing and any(phase.is_dismissed and phase.at == since for phase in cause.history.phases):
             recovered_at, end = NEVER, since
         start = joined_at
-        if stays and stays[-1].cause is cause and joined_at <= stays[-1].end:
+        if stays and stays[-1].cause is cause and joined_at <= stays[-1].end + REJOINING_TIME:
             start = stays.pop().start
         elif stays and joined_at < stays[-1].end:
             stays[-1] = stays[-1]._replace(end=joined_at)
