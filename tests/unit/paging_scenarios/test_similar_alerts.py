@@ -287,3 +287,25 @@ def test_similar_alerts_that_get_a_late_cause_still_escalate_in_one_page():
     )
     escalations = [message for message in observations.messages if "escalation" in message.happened]
     assert sorted(message.entity.partition("/")[2] for message in escalations) == ["", "disk"]
+
+
+def test_a_shared_resolution_leaves_out_an_alarm_whose_page_stands_for_one_that_still_fails():
+    assert_guarantee_holds(
+        Report(
+            at("15:45:27.9"), "sw1-h3/pod", CRITICAL, key="alert102", labels={"severity": "critical", "priority": "P1"}
+        ),
+        Report(at("15:46:03"), "sw1-h2/pod", CRITICAL, key="alert106"),
+        Report(at("15:52:26.9"), "sw1-h0/pod", WARNING, key="alert100"),
+        Act(at("16:05:40.215"), "sw1-h0/pod", "ack", on_cause=True),
+        Report(at("16:09:12.7"), "sw1-h0/pod", CRITICAL, key="alert101", team="web"),
+        Report(at("16:09:14.7"), "sw1-h0/pod", OK, key="alert100"),
+        Report(at("16:13:39.6"), "sw1-h0/pod", OK, key="alert101", team="web"),
+        Report(at("16:15:34.2"), "sw1-h3/pod", OK, key="alert102", labels={"severity": "critical", "priority": "P1"}),
+        rules=(Rule("rule1", to=("rota:ops",)),),
+        hosts=(Host("sw1-h0", parent="sw1"), Host("sw1-h2", parent="sw1", team="net"), Host("sw1-h3", parent="sw1")),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave",), 14400),
+        ),
+        groups_bursts=True,
+    )

@@ -487,15 +487,21 @@ class Updater:
         followers = (problem for problem in self._problems if problem.member is not member)
         if any(problem.timeline.is_failing and problem.stay for problem in followers):
             return True
-        name = subscriber.destination.name
-        for entry in subscriber.thread:
+        if self._stands_for_failing_alarm(member, subscriber):
+            return True
+        return not group.has_passed(self._find_next_summary_time(subscriber)) or self._awaits_summary(subscriber)
+
+    def _stands_for_failing_alarm(self, member: Member, subscriber: _Subscriber) -> bool:
+        """Whether a page about an alarm is the last that a destination has about another, which still fails."""
+        group, name = self._group, subscriber.destination.name
+        for entry in group.log.find_thread(member.history.id, name):
             for entity_id in entry.mentions.keys() - {member.alarm.entity_id}:
                 pages = [page for page in group.log.pages_mentioning(entity_id) if page.entry.destination == name]
-                is_last = not pages or pages[-1].entry.history == self._history.id
+                is_last = not pages or pages[-1].entry.history == member.history.id
                 is_failing = is_last and entity_id in group.failing_entities
                 if is_failing and not self._list_ended_alerts(group.open_alarms[entity_id], subscriber):
                     return True
-        return not group.has_passed(self._find_next_summary_time(subscriber)) or self._awaits_summary(subscriber)
+        return False
 
     def _awaits_summary(self, subscriber: _Subscriber) -> bool:
         """Whether a similar alert fires that the destination has yet to learn of. Its group is not resolved then."""
@@ -610,8 +616,11 @@ class Updater:
         return [
             RelatedAlarm(member.alarms, member.state)
             for member in others
-            if self._has_outlasted(member) or (member.alarm.entity_id in named and not member.state)
+            if self._has_outlasted(member) or (member.alarm.entity_id in named and self._has_ended(member, subscriber))
         ]
+
+    def _has_ended(self, other: Member, subscriber: _Subscriber) -> bool:
+        return not other.state and not self._stands_for_failing_alarm(other, subscriber)
 
     def _has_outlasted(self, other: Member) -> bool:
         """Whether an alarm was a follower and still fails, even if it pages nobody or has another cause by now."""
