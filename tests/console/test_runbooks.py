@@ -19,8 +19,8 @@ from tests.support.servers import eventually
 from tests.support.services import serving
 
 MANUAL = (ROOT / "docs/runbooks.md").read_text()
-RUNBOOK, AUTOMATIC = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)
-APPLY, FOLLOW, ARM = re.findall(r"```sh\n(.*?)```", MANUAL, re.DOTALL)
+RUNBOOK, AUTOMATIC = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)[:2]
+APPLY, FOLLOW, ARM = re.findall(r"```sh\n(.*?)```", MANUAL, re.DOTALL)[:3]
 
 PLAYBOOK = """
 - hosts: all
