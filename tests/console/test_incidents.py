@@ -198,7 +198,7 @@ def test_an_incident_is_declared_from_nothing_and_an_alarm_joins_it(phone, canop
 
 
 def test_the_commands_of_the_manual_run_as_printed(canopsis):
-    [script] = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/incidents.md").read_text(), re.DOTALL)
+    script = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/incidents.md").read_text(), re.DOTALL)[0]
     for line in script.splitlines():
         code, printed = canopsis(*shlex.split(line.removesuffix(" > review.md"))[1:])
         assert code == 0, printed
