@@ -124,7 +124,7 @@ class TestShipped:
     """The files in ``docs/prometheus`` use only metrics that exist."""
 
     def test_manual_documents_every_metric(self):
-        text = (DOCS / "monitoring-canopsis.md").read_text()
+        text = (DOCS / "health.md").read_text()
         for figure in METRICS:
             labels = ", ".join(f"`{label}`" for label in figure.labels)
             assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.description} |" in text
