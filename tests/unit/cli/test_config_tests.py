@@ -9,7 +9,7 @@ import pytest
 
 from canopsis.cli import config
 
-MANUAL = (Path(__file__).parents[3] / "docs/config-tests.md").read_text()
+MANUAL = (Path(__file__).parents[3] / "docs/testing-changes.md").read_text()
 SITE, TESTS, ALERTS, ACTIONS, *_ = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)
 LABELS = {"alertname": "PostgresDown", "instance": "db1", "severity": "critical", "route": "db"}
 TEST = {"name": "outage", "at": "2027-01-09 03:00", "alerts": [{"labels": LABELS}]}
