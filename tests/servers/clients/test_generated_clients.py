@@ -12,7 +12,7 @@ from tests.unit.test_repository import blocks
 pytestmark = pytest.mark.long
 
 FOLDER = Path(__file__).parent
-DOWNLOAD, GENERATE_PYTHON, GENERATE_TYPESCRIPT = blocks("api/clients.md", "sh")
+DOWNLOAD, GENERATE_PYTHON, GENERATE_TYPESCRIPT = blocks("api.md", "sh")
 
 # Both exceptions are for the generator's own templates: its cast of a nullable list, and the __exit__ of its client.
 MYPY_INI = """

@@ -112,7 +112,7 @@ def test_importing_the_client_loads_no_server_code(shell):
 def test_the_examples_of_the_manual_run_from_the_wheel(client, shell, tmp_path):
     copy(tmp_path / "source")
     shell(f"{sys.executable} -m venv venv; pip wheel --no-deps ./source; rm -r source; pip install canopsis-*.whl")
-    (tmp_path / "example.py").write_text("\n".join(blocks("api/clients.md", "python")))
+    (tmp_path / "example.py").write_text("\n".join(blocks("api.md", "python")))
 
     assert shell("python example.py").startswith("web1 disk / is at 95 %\nops Ann\n400 state state: '7' is not valid")
     shell("mypy --strict --python-executable venv/bin/python example.py")

@@ -90,7 +90,8 @@ def test_document_generation_is_deterministic():
     assert document(ENDPOINTS, {}) == document(ENDPOINTS, {})
 
 
-PAGES = "".join(path.read_text() for path in [ROOT / "docs" / "api.md", *sorted(ROOT.glob("docs/api/*.md"))])
+PAGE_NAMES = ("api.md", "api/compatibility.md", "event-format.md", "health.md", "testing-changes.md")
+PAGES = "".join((ROOT / "docs" / name).read_text() for name in PAGE_NAMES)
 
 
 def test_manual_mentions_only_existing_endpoints():
