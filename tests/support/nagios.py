@@ -10,8 +10,8 @@ from base64 import b64encode
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from tests.support.checkout import ROOT
 from tests.support.debian_tools import GROUP, USER, installed, running
+from tests.support.manual_sections import SITE_URL, read_section
 from tests.support.servers import HOST, eventually
 
 ZONE = "Asia/Tokyo"
@@ -108,7 +108,7 @@ def _configuration(folder, site_url, key):
     main = _MAIN.format(folder, USER, GROUP)
     if not site_url:
         return main, _OBJECTS
-    page = (ROOT / "docs/connect/nagios.md").read_text().replace("http://web1:8082", site_url).replace("KEY", key)
+    page = read_section("connect/nagios.md", "Nagios and Naemon").replace(SITE_URL, site_url).replace("KEY", key)
     options, commands, contact = re.findall(r"```\n(.*?)```", page, re.DOTALL)
     monitored = _OBJECTS.replace("max_check_attempts 1", "max_check_attempts 1\ncontacts canopsis-acks")
     return main + options, commands + contact + monitored

@@ -14,6 +14,7 @@ from tests.support.busy_proxy import busy_proxy
 from tests.support.checkout import ROOT
 from tests.support.debian_tools import GROUP, USER, installed, running
 from tests.support.icinga import real_icinga
+from tests.support.manual_sections import SITE_URL, read_section
 from tests.support.servers import HOST, eventually, free_port, locate
 from tests.support.web import key_of
 from tests.support.zabbix import real_zabbix
@@ -123,12 +124,18 @@ def busy(web):
 
 
 def page_for(url, page):
-    text = (ROOT / f"docs/connect/{page}.md").read_text()
-    return re.sub(r"\bKEY\b", key_of("operator"), text.replace("web1:8082", url.removeprefix("http://")))
+    """Return a page, or its section if ``page`` is ``NAME#HEADING``, for the web server at ``url``."""
+    name, _, heading = page.partition("#")
+    text = read_section(f"connect/{name}.md", heading) if heading else (ROOT / f"docs/connect/{name}.md").read_text()
+    text = text.replace(SITE_URL, url)
+    # Prometheus takes the scheme and the host separately.
+    text = text.replace("scheme: https", "scheme: http")
+    text = text.replace(SITE_URL.removeprefix("https://"), url.removeprefix("http://"))
+    return re.sub(r"\bKEY\b", key_of("operator"), text)
 
 
 def pasted(page, url):
-    """Return the code blocks of a page, for the web server at ``url``."""
+    """Return the code blocks of a page or a section, for the web server at ``url``."""
     return re.findall(r"```\w*\n(.*?)```", page_for(url, page), re.DOTALL)
 
 
@@ -156,7 +163,7 @@ def demand_event(tap, source):
 
 
 def test_netdata_notification_script_opens_and_ends_an_alert_unless_it_is_silent(web, tap, folder):
-    [settings] = [block for block in pasted("common-tools", f"http://{HOST}:{web.port}") if "OPSGENIE" in block]
+    [settings] = pasted("other-tools#Netdata", f"http://{HOST}:{web.port}")
     (folder / "health_alarm_notify.conf").write_text(f'{settings}SEND_EMAIL="NO"\n')
     folders = {f"NETDATA_{name}_DIR": str(folder) for name in ("USER_CONFIG", "STOCK_CONFIG", "CACHE")}
     script = installed("/usr/lib/netdata/plugins.d/alarm-notify.sh", "test")
@@ -170,7 +177,7 @@ def test_netdata_notification_script_opens_and_ends_an_alert_unless_it_is_silent
 
 
 def test_nagios_check_results_arrive_as_events(busy, tap, folder):
-    own, objects, _ = pasted("nagios", busy)
+    own, objects, _ = pasted("nagios#Nagios and Naemon", busy)
     (folder / "results").mkdir()
     (folder / "nagios.cfg").write_text(own + NAGIOS.format(folder, USER, GROUP))
     (folder / "objects.cfg").write_text(objects + OBJECTS.format(folder))
@@ -179,7 +186,7 @@ def test_nagios_check_results_arrive_as_events(busy, tap, folder):
 
 
 def test_nagios_sends_a_state_as_soft_until_it_is_confirmed(busy, tap, folder):
-    own, objects, _ = pasted("nagios", busy)
+    own, objects, _ = pasted("nagios#Nagios and Naemon", busy)
     (folder / "results").mkdir()
     (folder / "nagios.cfg").write_text(own + NAGIOS.format(folder, USER, GROUP))
     host_is_up = OBJECTS.format(folder).replace("    check_command disk\n", "", 1)
@@ -190,7 +197,7 @@ def test_nagios_sends_a_state_as_soft_until_it_is_confirmed(busy, tap, folder):
 
 
 def test_nagios_sends_acknowledgements_except_those_from_canopsis(busy, tap, folder):
-    own, objects, contact = pasted("nagios", busy)
+    own, objects, contact = pasted("nagios#Nagios and Naemon", busy)
     (folder / "results").mkdir()
     (folder / "nagios.cfg").write_text(own + NAGIOS.format(folder, USER, GROUP) + "check_external_commands=1\n")
     monitored = OBJECTS.format(folder).replace("max_check_attempts 1", "max_check_attempts 1\ncontacts canopsis-acks")
@@ -217,7 +224,7 @@ def test_nagios_sends_acknowledgements_except_those_from_canopsis(busy, tap, fol
 
 
 def test_icinga_sends_hard_states_with_all_lines_also_of_checks_on_an_agent(busy, tap, folder):
-    script, own = pasted("icinga", busy)
+    script, own = pasted("nagios#With a notification command", busy)
     (folder / "canopsis-event").write_text(script)
     (folder / "canopsis-event").chmod(0o755)
     with real_icinga(folder, own.replace("/usr/local/bin", str(folder)) + ICINGA) as icinga:
@@ -235,7 +242,7 @@ def test_icinga_sends_hard_states_with_all_lines_also_of_checks_on_an_agent(busy
 
 
 def test_icinga_sends_acknowledgements_except_those_from_canopsis(busy, tap, folder):
-    script, own = pasted("icinga", busy)
+    script, own = pasted("nagios#With a notification command", busy)
     (folder / "canopsis-event").write_text(script)
     (folder / "canopsis-event").chmod(0o755)
     acks = []
@@ -262,22 +269,25 @@ def run_script(script, **variables):
 
 @pytest.mark.parametrize(("what", "resource"), [("SERVICE", "Disk usage"), ("HOST", None)])
 def test_the_checkmk_script_retries_with_the_time_of_the_notification(busy, tap, what, resource):
-    [script] = pasted("checkmk", busy)
+    [script] = pasted("nagios#Checkmk", busy)
     assert run_script(script, **CHECKMK | {"NOTIFY_WHAT": what}) == 0
     [event] = tap.events()
     assert (event.get("resource"), int(event["state"]), event["timestamp"]) == (resource, 2, "1700000000")
 
 
 def test_the_checkmk_script_asks_for_a_later_attempt_unless_the_event_is_invalid(busy, tap):
-    [script] = pasted("checkmk", busy)
+    [script] = pasted("nagios#Checkmk", busy)
     assert run_script(script.replace("--retry 20", "--retry 0"), **CHECKMK) == 1
     assert run_script(script, **CHECKMK | {"NOTIFY_SERVICESTATEID": "9"}) == 2
     assert tap.events() == []
 
 
-@pytest.mark.parametrize(("page", "states"), [("../connect-a-tool", [2]), ("pagerduty", [2]), ("opsgenie", [2, 0])])
+@pytest.mark.parametrize(
+    ("page", "states"),
+    [("../connect-a-tool", [2]), ("other-tools#PagerDuty's format", [2]), ("other-tools#Opsgenie's format", [2, 0])],
+)
 def test_the_curl_examples_retry(busy, tap, page, states):
-    [script] = pasted(page, busy)
+    [script] = [block for block in pasted(page, busy) if "curl" in block]
     assert run_script(script[script.index("curl") :]) == 0
     assert [event["state"] for event in tap.events()] == states
 
@@ -301,7 +311,7 @@ def test_prometheus_posts_directly(web, tap, tmp_path):
 
 
 def test_collectd_sends_threshold_notifications(web, tap, tmp_path):
-    [own] = pasted("collectd", f"http://{HOST}:{web.port}")
+    [own] = pasted("other-tools#collectd", f"http://{HOST}:{web.port}")
     (tmp_path / "collectd.conf").write_text(COLLECTD.format(tmp_path) + own)
     with running(installed("collectd", "-fC", tmp_path / "collectd.conf"), tmp_path / "collectd.log"):
         event = events_until(tap, bool)[0]
@@ -330,7 +340,7 @@ def configure_zabbix_opsgenie(zabbix, url):
     [media_type] = zabbix.call(
         "mediatype.get", {"filter": {"name": "Opsgenie"}, "output": ["mediatypeid", "parameters"]}
     )
-    [api] = re.findall(r"`opsgenie_api` \| `(.*?)`", page_for(url, "opsgenie"))
+    [api] = re.findall(r"`opsgenie_api` \| `(.*?)`", page_for(url, "other-tools"))
     values = {"opsgenie_api": api, "opsgenie_web": url, "opsgenie_token": key_of("operator")}
     parameters = [
         parameter | {"value": values.get(parameter["name"], parameter["value"])}

@@ -40,7 +40,7 @@ def zabbix(value, event_id="1", name="A service stopped"):
 
 
 def test_each_url_of_the_manual_opens_an_alarm_and_ends_it(site):
-    page = (ROOT / "docs/connect/common-tools.md").read_text()
+    page = (ROOT / "docs/connect/other-tools.md").read_text()
     paths = {kind: path + KEY for path, kind in re.findall(r"(/api/v1/sources/([\w-]+)/\w+\?authkey=)KEY", page)}
     paths["proxmox"] = f"/api/v1/sources/proxmox/pve1/message?authkey={KEY}"
     paths["netdata"] = f"/v1/json/integrations/webhooks/netdata?apiKey={KEY}"

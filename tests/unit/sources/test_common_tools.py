@@ -1,4 +1,4 @@
-"""The events that the tools of docs/connect/common-tools.md produce."""
+"""The events that the tools of docs/connect/other-tools.md produce."""
 
 import json
 
