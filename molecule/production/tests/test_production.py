@@ -91,7 +91,7 @@ def site_secrets(controller):
 
 
 def test_the_four_commands_of_the_readme_deploy_a_site_and_print_how_to_log_in(controller):
-    # Debian has no Python 3.15, so the controller gets one as docs/multiple-hosts.md says.
+    # Debian has no Python 3.15, so the controller gets one as docs/production.md says.
     succeed(controller, "./build-install.sh install --prefix ~/python python3.15")
     commands = read_readme_commands()
     assert len(commands) <= 4
@@ -103,7 +103,7 @@ def test_the_four_commands_of_the_readme_deploy_a_site_and_print_how_to_log_in(c
 
 
 def test_a_fourth_host_reaches_only_the_ports_that_the_manual_calls_open(controller):
-    open_section = (site.ROOT / "docs/ports.md").read_text().split("## Open ports")[1].split("\n## ")[0]
+    open_section = (site.ROOT / "docs/production.md").read_text().split("## Open ports")[1].split("\n## ")[0]
     documented = set(re.findall(r"(?m)^\| (\d+) \|", open_section))
     assert documented == {"22", "443"}
     for target in (*HOSTS, ADDRESS):
