@@ -20,7 +20,7 @@ SHARD_KEYS = {
     "entities": "_id",
     "alarms": "entity_id",
 }
-"""The collections that docs/multiple-hosts.md says to shard, each with the field to hash."""
+"""The collections that docs/deployment.md says to shard, each with the field to hash."""
 
 
 @dataclass

@@ -1,4 +1,4 @@
-"""A user's own playbook repository deploys three hosts with the collection, as docs/collection.md describes."""
+"""A user's own playbook repository deploys three hosts with the collection, as docs/deployment.md describes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import plays
 import pytest
 import site_hosts as site
 
-PAGE = (site.ROOT / "docs/collection.md").read_text()
+PAGE = (site.ROOT / "docs/deployment.md").read_text().split("## Deploy from your own playbooks")[1].split("\n## ")[0]
 ROLES = sorted(path.name for path in (site.ROOT / "roles").iterdir() if path.name not in ("firewall", "loadbalancer"))
 """These two change a host's network, which only the hosts of the scenario `address` may do."""
 

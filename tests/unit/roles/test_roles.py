@@ -164,7 +164,7 @@ def tags(node: Any) -> Iterator[str]:
 def test_the_documented_tags_match_the_tags_in_use():
     files = [*sorted((ROOT / "playbooks").rglob("*.yml")), *sorted((ROOT / "roles").glob("*/tasks/*.yml"))]
     used = {tag for path in files for tag in tags(yaml.safe_load(path.read_text()))}
-    section = (ROOT / "docs/multiple-hosts.md").read_text().split("## Roles and tags")[1].split("\n## ")[0]
+    section = (ROOT / "docs/deployment.md").read_text().split("## Roles and tags")[1].split("\n## ")[0]
     documented = re.findall(r"(?m)^\| `([a-z_]+)` \|", section)
     assert sorted(used) == sorted(documented)
 
