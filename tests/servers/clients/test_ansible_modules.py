@@ -99,8 +99,8 @@ def test_the_playbook_of_the_manual_runs_from_the_collection(client, shell, tmp_
     shell("/usr/bin/python3 -m venv --without-pip venv")
     shell(f"{sys.executable} -m pip --python venv/bin/python install --no-compile 'ansible-core=={release}.*'")
     (tmp_path / "inventory").write_text(f"[web]\n{host} ansible_connection=local\n")
-    (tmp_path / "deploy.yml").write_text(blocks("deployments.md", "yaml")[0])
-    install, deploy = blocks("deployments.md", "sh")
+    (tmp_path / "deploy.yml").write_text(blocks("maintenance.md", "yaml")[0])
+    install, deploy = blocks("maintenance.md", "sh")
     shell(install)
 
     assert "changed=1" in shell(f"{deploy.strip()} --check")
