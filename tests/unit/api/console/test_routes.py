@@ -115,7 +115,7 @@ def test_every_help_text_of_a_form_is_translated(language):
     assert sorted(texts - json.loads(console.read(f"languages/{language}.json").data).keys()) == []
 
 
-@pytest.mark.parametrize("page", ["alarms.md", "api/events.md"])
+@pytest.mark.parametrize("page", ["alarms.md", "api/compatibility.md"])
 def test_a_page_of_the_manual_links_to_the_contents(api, page):
     path = f"{console.PAGE}/manual/{page}"
     (link,) = re.findall(r'<a href="([^"]+)">Contents</a>', api.get(path, None).text)
