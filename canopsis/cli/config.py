@@ -7,7 +7,7 @@ from dataclasses import asdict
 from canopsis.cli.common import DONE, USAGE, command, own_prefix, parser, print_error, print_line, show_json, table
 from canopsis.cli.config_as_code import add_verbs
 from canopsis.errors import SiteError
-from canopsis.ops.config_files import check, explain, files
+from canopsis.ops.config_files import check, explain, files, reference
 from canopsis.ops.config_files.model import FILES
 from canopsis.ops.prefix import Prefix
 
@@ -40,7 +40,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     checking = verbs.add_parser("check", help="look for problems")
     explaining = verbs.add_parser("explain", help="explain a key")
     explaining.add_argument("key", nargs="?", help="KEY, SECTION.KEY, a section or a file (default: all)")
-    explaining.add_argument("--markdown", action="store_true", help="print the reference page of all keys")
+    explaining.add_argument("--markdown", action="store_true", help="print the manual's page Configuration")
     sample = verbs.add_parser("sample", help="print a file with every key at its default")
     sample.add_argument("file", choices=tuple(FILES), metavar="FILE", help=f"one of {', '.join(FILES)}")
     for verb, run in ((show, _show), (checking, _check), (explaining, _explain), (sample, _sample)):
@@ -80,7 +80,7 @@ def _check(args: argparse.Namespace) -> int:
 
 def _explain(args: argparse.Namespace) -> int:
     if args.markdown:
-        print_line(explain.reference().rstrip())
+        print_line(reference.render_page().rstrip())
         return DONE
     entries = explain.find(args.key) if args.key else list(explain.entries())
     if args.json:

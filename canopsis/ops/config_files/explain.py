@@ -1,4 +1,4 @@
-"""Explains settings, and prints samples, effective values and the reference page."""
+"""Explains settings, and prints samples and effective values."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -136,44 +136,7 @@ def effective_values(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]
     return shown
 
 
-def reference() -> str:
-    parts = [_HEAD]
-    for file in FILES.values():
-        parts.append(f"## etc/{file.name}\n\n{file.doc}\n\n{_readers(file)}\n")
-        for section in file.sections:
-            parts.append(f"### [{section.title()}]\n\n{section.doc}\n\n{_table(section.keys)}")
-            if section.name == ENGINE:
-                parts += (
-                    f"### [{ENGINE}{engine}]\n\nIn addition to the keys of every engine:\n\n{_table(options)}"
-                    for engine, options in engine_options().items()
-                )
-    return "\n".join(parts)
-
-
-_HEAD = """# Configuration reference
-
-Made by `canopsis config explain --markdown` from the model that also reads and checks the files; do not edit.
-
-Files are INI: `[section]`, then `key = value`; a line that begins with `#` or `;` is a comment. They are in `etc/`
-of the prefix and are written by the roles only: change a variable and run `site.yml` again. `canopsis config check`
-lists all problems, `canopsis config show` prints the values in effect, `canopsis config explain KEY` explains a key.
-A time is a [duration](rules.md#durations-dates-and-quotes), such as `90`, `15m`, `1h30m` or `2w`. A value may be in
-quotes, and may be followed by ` # comment`. Passwords, secrets and keys are read exactly as written.
-"""
-
-
-def _readers(file: File) -> str:
-    readers = ", ".join(f"`{service}`" for service in file.readers) or "the commands in `bin/`"
-    return f"Read by {readers}; mode at most `{file.mode:04o}`."
-
-
-def _table(keys: tuple[Key, ...]) -> str:
-    rows = ["| key | meaning | allowed | default |", "|---|---|---|---|"]
-    rows += (f"| `{k.name}` | {k.doc} | {k.kind.allowed} | {_default(k, '`')} |" for k in keys)
-    return "\n".join(rows) + "\n"
-
-
-def _default(key: Key, quote: str = "") -> str:
+def _default(key: Key) -> str:
     if key.default is None:
         return "none (required)"
-    return f"{quote}{key.default}{quote}" if key.default else "empty"
+    return key.default or "empty"

@@ -11,7 +11,7 @@ from canopsis.cli.status import render
 from canopsis.engines.registry import registry
 from canopsis.errors import SiteError, StoreError
 from canopsis.ops import rabbitmqctl
-from canopsis.ops.config_files import explain
+from canopsis.ops.config_files import explain, reference
 from canopsis.ops.config_files.model import FILES
 from canopsis.ops.host import services
 from canopsis.ops.host.services import ProgramState
@@ -111,7 +111,7 @@ class TestConfig:
 
     def test_config_explain_prints_the_markdown_reference(self, capsys):
         assert config.main(["explain", "--markdown"]) == 0
-        assert capsys.readouterr().out.strip() == explain.reference().strip()
+        assert capsys.readouterr().out.strip() == reference.render_page().strip()
 
     @pytest.mark.parametrize("name", FILES)
     def test_config_sample_prints_an_example_of_each_file(self, capsys, name):

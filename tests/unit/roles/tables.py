@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from canopsis.engines.chain import default_chain
-from canopsis.ops.config_files import explain
+from canopsis.ops.config_files import reference
 from canopsis.runtime.settings import EngineSettings
 from tests.support.checkout import ROOT
 from tests.unit.cli import command_reference
@@ -78,7 +78,7 @@ def _entry(engine: EngineSettings) -> str:
 
 
 if __name__ == "__main__":
-    (ROOT / "docs/configuration.md").write_text(explain.reference().rstrip() + "\n")
+    (ROOT / "docs/configuration.md").write_text(reference.render_page())
     command_reference.PAGE.write_text(command_reference.render())
     CHAIN = ROLES / "engines/defaults/main.yml"
     CHAIN.write_text(with_chain(CHAIN.read_text()))

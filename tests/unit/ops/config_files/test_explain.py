@@ -1,9 +1,11 @@
 """The configuration reference is complete, up to date, and masks secrets."""
 
+import re
+
 import pytest
 
 from canopsis.errors import ConfigError
-from canopsis.ops.config_files import explain, files, ini
+from canopsis.ops.config_files import explain, files, ini, reference
 from canopsis.ops.config_files.model import FILES, Key, engine_options
 from tests.support.checkout import ROOT
 from tests.support.ops_scratch import SECRETS
@@ -12,14 +14,21 @@ from tests.support.ops_scratch import SECRETS
 def test_the_configuration_reference_is_up_to_date():
     page = ROOT / "docs" / "configuration.md"
     hint = "run: PYTHONPATH=$PWD .venv/bin/python tests/unit/roles/tables.py"
-    assert page.read_text() == explain.reference().rstrip() + "\n", hint
+    assert page.read_text() == reference.render_page(), hint
 
 
-def test_the_reference_page_has_every_key():
-    page = explain.reference()
-    for entry in explain.entries():
-        assert f"| `{entry.key.name}` | {entry.key.doc} |" in page
-    assert page.count("\n| `") == len(list(explain.entries()))
+def test_the_reference_page_has_exactly_the_keys_that_people_set_by_name():
+    def is_set_by_name(entry):
+        if entry.section in ("engine:collectdgw", "engine:job_runner"):
+            return False
+        in_open_section = entry.section.startswith(("engine:", "auth:", "retention"))
+        return in_open_section or entry.file.name in ("gateway.conf", "client.conf")
+
+    page = reference.render_page()
+    listed = set(re.findall(r"^\| `(\w+)` \| (.*?) \|", page, re.MULTILINE))
+    assert listed == {(entry.key.name, entry.key.doc) for entry in explain.entries() if is_set_by_name(entry)}
+    web_services = page.split("## Web services")[1].split("\n## ")[0]
+    assert [entry for entry in explain.find("webservices") if f"`{entry.key.name}`" not in web_services] == []
 
 
 @pytest.mark.parametrize("file", FILES.values(), ids=list(FILES))
