@@ -85,7 +85,7 @@ def test_french_does_not_use_the_word_for_a_page_for_the_warning_state():
 
 
 def test_vendored_libraries_match_their_documented_checksums():
-    documented = (WEB.parents[1] / "docs" / "extending.md").read_text()
+    documented = (WEB.parents[1] / "ARCHITECTURE.md").read_text()
     files = [path for path in sorted((WEB / "vendor").iterdir()) if path.suffix in (".js", ".css")]
     assert files
     for path in files:
