@@ -5,7 +5,9 @@ import json
 import os
 import re
 import tempfile
+from collections import Counter
 from collections.abc import Iterator
+from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -14,6 +16,7 @@ import pytest
 import yaml
 from packaging.requirements import Requirement
 
+from canopsis.api.console import manual
 from canopsis.core.alarms.change import LifecycleRules
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
@@ -25,6 +28,7 @@ from canopsis.core.lifecycle.alert import alert_body
 from canopsis.engines.chain import default_chain
 from tests.support import checkout
 from tests.support.checkout import ROOT
+from tests.support.manual_examples import code_blocks
 
 CODE = ("canopsis", "plugins")
 CHECKED = (*CODE, "tests", "benchmarks", "molecule")
@@ -34,6 +38,14 @@ TEXTS = (*CHECKED, "docs", "inventories", "packages", "playbooks", "requirements
 UNDONE = re.compile(r"\b(" + "|".join(("TO" + "DO", "FIX" + "ME", "XX" + "X", "NotImplemented" + "Error")) + r")\b")
 SWALLOWED = re.compile(r"ignore_errors|failed_when:\s*false")
 LINK = re.compile(r"(?<!!)\[[^\]]*\]\(([^)\s]+)\)")
+MANUAL_PATH = re.compile(r"(?<![\w/.-])docs/[\w/-]+\.(?:md|yml|json)\b(?:#[\w-]+)?")
+HELP_PAGE = re.compile(r'"([\w/-]+\.md(?:#[\w-]+)?)"')
+SECTION_TITLES = (
+    re.compile(r'"(?P<title>[A-Z][^"\\\n]*)\\?" in (?P<page>docs/[\w/-]+\.md)'),
+    re.compile(r"[Ss]ee (?P<title>[A-Z][\w ]*) in (?P<page>docs/[\w/-]+\.md)"),
+    re.compile(r"(?P<page>docs/[\w/-]+\.md), (?P<title>[A-Z][\w ]*),"),
+)
+"""The ways in which a message names a section of a page."""
 COMMANDS = ("./build-install.sh", "./run-tests.sh")
 EVERYWHERE = ("/", "/home", "/mnt", "/opt", "/root", "/srv", "/usr/local/src", "/usr/src", tempfile.gettempdir())
 """Folders that every host has: a text that names one gives nothing away."""
@@ -50,10 +62,6 @@ def files(*patterns: str, folders: tuple[str, ...] = TEXTS) -> Iterator[Path]:
 
 def shown(path: Path, line: int = 0) -> str:
     return f"{path.relative_to(ROOT)}{f':{line}' if line else ''}"
-
-
-def documents() -> list[Path]:
-    return list(files("*.md"))
 
 
 def test_there_are_no_import_cycles():
@@ -102,22 +110,41 @@ def test_no_file_contains_the_local_checkout_path():
     assert [shown(path) for path in texts if place in path.read_text()] == []
 
 
-@pytest.mark.parametrize("document", documents(), ids=shown)
-def test_documentation_links_resolve(document):
-    for target in LINK.findall(document.read_text()):
-        if "://" in target or target.startswith("mailto:"):
-            continue
+def test_every_reference_to_the_manual_resolves():
+    # Tests name made-up pages, and fail by themselves if they read a page that is gone.
+    sources = [ROOT / name for name in checkout.files() if not name.startswith("tests/")]
+    references = [(source, *reference) for source in sources for reference in find_references(source)]
+    broken = [
+        f"{shown(source)}: {os.path.relpath(page, ROOT)}#{anchor}"
+        for source, page, anchor in references
+        if not page.exists() or (anchor and anchor not in anchors(page))
+    ]
+    assert not broken, "\n".join(["These references have no page or no heading:", *sorted(set(broken))])
+    assert {source.suffix for source, _page, _anchor in references} >= {".md", ".js", ".py", ".sh", ".yml"}
+
+
+def find_references(source: Path) -> Iterator[tuple[Path, str]]:
+    """Yield the file and the anchor of each link in a document, and of each page of the manual that a file names."""
+    text = source.read_text(errors="replace")
+    targets = [(ROOT, target) for target in MANUAL_PATH.findall(text)]
+    if source.suffix == ".md":
+        targets += [(source.parent, target) for target in LINK.findall(text) if not re.match(r"\w+:", target)]
+    if source.suffix == ".js":
+        targets += [(ROOT / "docs", target) for target in HELP_PAGE.findall(text)]
+    for folder, target in targets:
         name, _, anchor = target.partition("#")
-        path = (document.parent / name).resolve() if name else document
-        assert path.exists(), f"{shown(document)} points at {target}"
-        if anchor:
-            assert anchor in anchors(path), f"{shown(document)} points at {target}, and there is no such heading"
+        yield (folder / name).resolve() if name else source, anchor
+    for pattern in SECTION_TITLES:
+        for match in pattern.finditer(text):
+            yield ROOT / match["page"], manual.next_anchor(match["title"], Counter())
 
 
+@cache
 def anchors(document: Path) -> set[str]:
-    """Return the anchors of a document's headings, as renderers of Markdown make them."""
-    titles = re.findall(r"^#+ +(.*)$", document.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
+    """Return the anchors of a document's headings, as GitHub and a site make them."""
+    text = re.sub(r"^```.*?^```", "", document.read_text(), flags=re.MULTILINE | re.DOTALL)
+    used: Counter[str] = Counter()
+    return {manual.next_anchor(title, used) for title in re.findall(r"^#+ +(.*)$", text, re.MULTILINE)}
 
 
 def test_readme_commands_are_executable():
@@ -182,14 +209,14 @@ def test_the_metadata_has_ranges_that_contain_the_pins(section, key, name):
 
 
 def test_the_documentation_lists_every_dependency():
-    text = (ROOT / "docs" / "extending.md").read_text().lower()
+    text = (ROOT / "ARCHITECTURE.md").read_text().lower()
     names = [requirement.name.lower() for requirement in declared("options", "install_requires")]
     assert [name for name in names if f"`{name}`" not in text] == []
 
 
 def blocks(document: str, language: str) -> list[str]:
     """Return the code blocks of a document of ``docs/`` in one language."""
-    return re.findall(rf"```{language}\n(.*?)```", (ROOT / "docs" / document).read_text(), re.DOTALL)
+    return code_blocks((ROOT / "docs" / document).read_text(), language)
 
 
 def test_documented_event_examples_are_valid():
@@ -217,7 +244,7 @@ def test_documented_alert_fields_match_a_real_alert():
 
 
 def test_the_documented_engines_are_those_of_the_default_chain():
-    text = (ROOT / "docs" / "how-it-works.md").read_text()
+    text = (ROOT / "docs" / "concepts.md").read_text()
     documented = dict(re.findall(r"^\| `(\w+)` \| (cleaner|worker|sender) \|", text, re.MULTILINE))
     assert documented == {engine.name: engine.process for engine in default_chain().engines}
 

@@ -4,7 +4,6 @@ import json
 import re
 import shlex
 import sys
-import textwrap
 from datetime import date
 from functools import cache
 from importlib import import_module
@@ -14,10 +13,10 @@ import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from canopsis.deploy.playbooks import playbooks
-from canopsis.formats.config_as_code import documents_of, items_of
 from tests.support.checkout import ROOT, files, git, run
 from tests.support.command_parsers import command_parsers
 from tests.support.config_site import send, write_client_conf
+from tests.support.manual_examples import code_blocks, configuration_examples, shell_lines
 from tests.support.servers import eventually
 from tests.support.web import PASSWORD, key_of
 
@@ -65,33 +64,23 @@ def pages():
     return {name: text for name, text in released("README.md", "docs", "roles").items() if name.endswith(".md")}
 
 
+def text_of(page=""):
+    return pages()[page] if page else "\n".join(pages().values())
+
+
 def blocks(language, page=""):
-    texts = [pages()[page]] if page else pages().values()
-    fence = re.compile(rf"^ *```(?:{language})\n(.*?)^ *```", re.DOTALL | re.MULTILINE)
-    return [textwrap.dedent(block) for text in texts for block in fence.findall(text)]
+    return code_blocks(text_of(page), language)
 
 
 def command_lines(page=""):
-    """Yield the lines of the shell examples. A quoted text may span lines."""
-    for block in blocks("sh|bash|console", page):
-        line = ""
-        for part in block.replace("\\\n", "").splitlines():
-            line += re.sub(r"^\$ |(^|\s+)#.*", "", part)
-            if line.count("'") % 2 == 0:
-                yield line
-                line = ""
+    return shell_lines(text_of(page))
 
 
 def configuration_items():
     """Return the items of all examples of configuration files, with a value in place of each secret's reference."""
     secrets = {"SLACK_BOT_TOKEN": "xoxb-1", "SLACK_APP_TOKEN": "xapp-1", "secrets/chat-url": "https://chat.invalid/"}
-    examples = [
-        re.sub(r"\{\$(?:env|file): (\S+)\}", lambda reference: secrets.get(reference[1], "s3cret"), block)
-        for block in blocks("yaml")
-        if re.search(r"^(- |\{)?kind:", block, re.MULTILINE)
-    ]
-    documents = [document for example in examples for document in documents_of("example.yml", [example])]
-    return [loaded.item.document for loaded in items_of("example.yml", documents)]
+    text = re.sub(r"\{\$(?:env|file): (\S+)\}", lambda reference: secrets.get(reference[1], "s3cret"), text_of())
+    return [loaded.item.document for example in configuration_examples(text) for loaded in example]
 
 
 def test_the_changelog_names_what_is_removed():
