@@ -1,4 +1,4 @@
-# A one-host site for a first look. See docs/container.md.
+# A one-host site for a first look. See docs/install.md.
 ARG BASE=docker.io/library/debian:12-slim
 
 FROM $BASE AS system

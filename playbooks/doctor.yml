@@ -33,7 +33,7 @@
           where: the site
           what: has no common address
           effects: [a tool or a link that names one web server fails with that host]
-          advice: set canopsis_site_name; see docs/one-address.md
+          advice: set canopsis_site_name; see docs/production.md
           command: ""
           hosts: "{{ groups['webserver'] | default([]) }}"
 

@@ -4,7 +4,7 @@
 # Usage      ansible-playbook -i INVENTORY playbooks/recover.yml -e canopsis_confirm_recover=PREFIX [--limit '!DEAD']
 #            Then replace each lost host with a blank one and run site.yml.
 # Variables  canopsis_confirm_recover  set it to the prefix to accept losing the data that only a lost member had
-#            rabbitmq_lost             list of permanently lost broker nodes; the queues that were lost with them are dropped
+#            rabbitmq_lost             list of permanently lost broker nodes; their queues continue from a surviving replica
 # Refuses    to run without canopsis_confirm_recover.
 # Never      deletes the data of a member that can be started.
 - name: Load the stored variables

@@ -2,7 +2,7 @@
 # Purpose    Deploys the site to all its hosts. Run it again to repair, update or extend the site. It changes only what differs,
 #            and restarts only the services that changed. Running services restart one host at a time.
 # Usage      ansible-playbook -i INVENTORY site.yml [--limit HOST] [--check --diff]
-# Variables  see docs/multiple-hosts.md for the variables of the roles. If the group mongodb or rabbitmq is empty, that tier is
+# Variables  see docs/deployment.md for the variables of the roles. If the group mongodb or rabbitmq is empty, that tier is
 #            skipped, and canopsis_mongodb_url or canopsis_amqp_url names the external cluster to use.
 #            canopsis_confirm_retention  set it to the prefix to apply a shorter retention, which deletes older data
 # Never      removes a member of a cluster, or deletes data without that confirmation.

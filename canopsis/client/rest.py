@@ -1,4 +1,4 @@
-"""The supported Python client of the REST API. See docs/api/clients.md."""
+"""The supported Python client of the REST API. See docs/api.md."""
 
 import time
 import uuid

@@ -1,4 +1,4 @@
-"""A reference model of the alarm life cycle, from "Expected results" in docs/prove.md.
+"""A reference model of the alarm life cycle, as docs/alarms.md describes it.
 
 It shares no code with the engines. Events apply in the order sent, and are deduplicated by id.
 """

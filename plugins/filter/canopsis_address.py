@@ -70,7 +70,7 @@ def address_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[
             subject = f"address {response['item']}"
             observed = f"HTTP {response['status']}" if response["status"] > 0 else "no response"
             if response["item"] == variables.get("loadbalancer_virtual_ip"):
-                needed = "a free address in the hosts' network, and port 443 open: docs/one-address.md"
+                needed = "a free address in the hosts' network, and port 443 open: docs/production.md"
                 findings.append(Finding(host, subject, observed, needed, "loadbalancer_virtual_ip"))
             else:
                 # The operator may set up DNS, or a load balancer of their own, after the deployment.

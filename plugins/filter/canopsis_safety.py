@@ -130,7 +130,7 @@ def _check_common_address(host: str, groups: Groups, variables: Variables) -> It
     web_hosts = groups.get("webserver", [])
     is_decided = _get(variables, "canopsis_site_name") is not None or _get(variables, "webserver_url")
     if len(web_hosts) > 1 and host in web_hosts and not _is_deployed(variables) and not is_decided:
-        needed = "a name, with loadbalancer_virtual_ip (docs/one-address.md); or '', if senders may depend on one host"
+        needed = "a name, with loadbalancer_virtual_ip (docs/production.md); or '', if senders may depend on one host"
         yield Finding("inventory", "common address", "none", needed, "canopsis_site_name")
 
 

@@ -210,7 +210,7 @@ def _security(host: HostResources, needed: HostRequirements) -> list[Finding]:
     if host.firewalld and needed.ports:
         ports = ", ".join(map(str, sorted(needed.ports)))
         vrrp = " and VRRP" if "loadbalancer" in needed.roles else ""
-        required = f"TCP {ports}{vrrp} open to the hosts that use them: see docs/install.md"
+        required = f"TCP {ports}{vrrp} open to the hosts that use them: see docs/production.md"
         findings.append(Finding(host.name, "firewalld", "running", required, "firewall-cmd", "warning"))
     if host.selinux and not needed.prefix.startswith("/opt/"):
         required = f"to start at boot: semanage fcontext -a -e /opt {needed.prefix} && restorecon -R {needed.prefix}"

@@ -125,7 +125,7 @@ def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> 
     reasons = {part: f"the group {group} has no host" for part, group in _GROUPS.items() if group not in groups}
     if own_certificates:
         reasons |= dict.fromkeys(
-            TLS_PARTS, "tls_ca_file names your own certificates; docs/tls.md says how to replace them"
+            TLS_PARTS, "tls_ca_file names your own certificates; docs/secrets.md says how to replace them"
         )
     return reasons if tls else reasons | dict.fromkeys(TLS_PARTS, "canopsis_tls is off")
 

@@ -217,7 +217,7 @@ GATEWAY = File(
         Section("smtp", "Mail that is sent to the gateway.", keys_of_options(gateway.SmtpSettings)),
         Section(
             gateway.ICINGA,
-            "An [Icinga 2](connect/icinga.md) to read; NAME is the `connector_name` of its events.",
+            "An [Icinga 2](connect/nagios.md#icinga-2) to read; NAME is the `connector_name` of its events.",
             keys_of_options(gateway.IcingaSettings),
         ),
         Section(gateway.IMAP, "A mailbox to read.", keys_of_options(gateway.ImapSettings)),

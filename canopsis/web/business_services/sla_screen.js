@@ -84,7 +84,7 @@ function Screen({ period, item, changed }) {
     <section class="list stacked" tabindex="0" aria-label=${t("SLA")}>
       ${rows.length > 0 && html`<${Table} rows=${rows} columns=${columns()} label=${t("SLA")} chosen=${item} open=${(/** @type {Figures} */ row) => change({ item: row.id })} />`}
       ${!page && html`<${NotLoaded} error=${error} />`}
-      ${page && !rows.length && html`<p class="empty">${t("No business service existed in this period.")} <${ManualLink} page="sla.md">${t("See the manual")}<//></p>`}
+      ${page && !rows.length && html`<p class="empty">${t("No business service existed in this period.")} <${ManualLink} page="business-services.md#sla">${t("See the manual")}<//></p>`}
     </section>
     ${item && html`<${Report} key=${item} id=${item} period=${period} changed=${changed} />`}
   </main>`;

@@ -62,7 +62,7 @@ function HostRows({ query, depth, start = 0 }) {
     const advice = query.root
       ? t("No host has a parent yet. Import them, or edit a host.")
       : t("Hosts appear with their first event. You can also import them.");
-    return wide(isSearched ? html`<${NoMatch} />` : html`<${Empty} help="entities.md">${advice}<//>`);
+    return wide(isSearched ? html`<${NoMatch} />` : html`<${Empty} help="hosts.md">${advice}<//>`);
   }
   const remaining = t("{count} more", { count: page.total - start - page.data.length });
   return html`${page.data.map((/** @type {Host} */ host) => html`<${HostRow} key=${host._id} host=${host} depth=${depth} />`)}

@@ -45,7 +45,7 @@ export function ReplayResult({ id, result }) {
     }
     <h4>${t("What the history cannot tell")}</h4>
     <ul class="caveats">${caveats.map((caveat) => html`<li>${describeCaveat(caveat)}</li>`)}</ul>
-    <${ManualLink} page="replay.md">${t("See the manual")}<//>
+    <${ManualLink} page="testing-changes.md#replay-the-last-30-days">${t("See the manual")}<//>
   </section>`;
 }
 

@@ -78,7 +78,7 @@ function Switch({ automation: { stopped, by, runner_alive: isRunnerAlive }, done
   return html`<div class="automation">
     ${may(operation("PUT", AUTOMATION)) && html`<button onClick=${toggle}>${t(stopped ? "Resume automatic runs" : "Stop automatic runs")}</button>`}
     ${stopped && html`<b class="error" role="status">${t("{name} has stopped all automatic runs.", { name: personName(by) })}</b>`}
-    ${!isRunnerAlive && html`<span>${t("No runner is alive, so no job can start.")} <${ManualLink} page="jobs.md">${t("See the manual")}<//></span>`}
+    ${!isRunnerAlive && html`<span>${t("No runner is alive, so no job can start.")} <${ManualLink} page="runbooks.md#run-your-first-playbook">${t("See the manual")}<//></span>`}
   </div>`;
 }
 

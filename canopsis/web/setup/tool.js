@@ -81,7 +81,7 @@ receivers:
     id: "grafana",
     stem: "g",
     name: "Grafana",
-    page: "connect/grafana.md",
+    page: "connect/prometheus.md#grafana",
     watchdog: GRAFANA_WATCHDOG,
     label: "Create a contact point of the type Webhook with these values.",
     text: ({ api, key, source }) => `URL:          ${api}/sources/grafana/${source}\nScheme:       Bearer\nCredentials:  ${key}`,
@@ -112,7 +112,7 @@ define command {
     id: "icinga",
     stem: "icinga",
     name: "Icinga 2",
-    page: "connect/icinga.md",
+    page: "connect/nagios.md#icinga-2",
     label: "Save this as /usr/local/bin/canopsis-event. The manual has the notification commands that call it.",
     text: ({ api, key, source }) => String.raw`#!/bin/sh
 [ "$TYPE" = ACKNOWLEDGEMENT ] && TIME=$(date +%s)
@@ -138,7 +138,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "uptime-kuma",
     stem: "kuma",
     name: "Uptime Kuma",
-    page: "connect/common-tools.md#uptime-kuma",
+    page: "connect/other-tools.md#uptime-kuma",
     label: "Add a notification of the type Webhook with this URL, and let each monitor resend it while it is down.",
     text: ({ api, key, source }) => `${api}/sources/uptime-kuma/${source}?authkey=${key}`,
   },
@@ -146,7 +146,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "cloudwatch",
     stem: "aws",
     name: "CloudWatch",
-    page: "connect/common-tools.md#cloudwatch",
+    page: "connect/other-tools.md#cloudwatch",
     label: "Subscribe this URL to the SNS topic of your alarms. To confirm, open the link of the warning that then appears in Canopsis.",
     text: ({ api, key, source }) => `${api}/sources/cloudwatch/${source}?authkey=${key}`,
   },
@@ -154,7 +154,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "datadog",
     stem: "datadog",
     name: "Datadog",
-    page: "connect/common-tools.md#datadog",
+    page: "connect/other-tools.md#datadog",
     label: "Add a webhook named canopsis with this URL, and write @webhook-canopsis in the message of each monitor.",
     text: ({ api, key, source }) => `${api}/sources/datadog/${source}?authkey=${key}`,
   },
@@ -162,7 +162,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "sentry",
     stem: "sentry",
     name: "Sentry",
-    page: "connect/common-tools.md#sentry",
+    page: "connect/other-tools.md#sentry",
     label: "Create an internal integration with this webhook URL, and choose it as an action of your alert rules.",
     text: ({ api, key, source }) => `${api}/sources/sentry/${source}?authkey=${key}`,
   },
@@ -170,7 +170,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "proxmox",
     stem: "pve",
     name: "Proxmox",
-    page: "connect/common-tools.md#proxmox",
+    page: "connect/other-tools.md#proxmox",
     label: "Create a notification target of the type Gotify with these values, and add it to a matcher.",
     text: ({ api, key, source }) => `Server URL:  ${api}/sources/proxmox/${source}\nAPI Token:   ${key}`,
   },
@@ -178,7 +178,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "wazuh",
     stem: "wazuh",
     name: "Wazuh",
-    page: "connect/common-tools.md#wazuh",
+    page: "connect/other-tools.md#wazuh",
     label: "In Wazuh 4, add this to ossec.conf on the manager, and restart it. For Wazuh 5, use this URL as the manual describes.",
     text: ({ api, key, source }) => `<integration>
   <name>shuffle</name>
@@ -191,7 +191,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "netdata",
     stem: "netdata",
     name: "Netdata",
-    page: "connect/common-tools.md#netdata",
+    page: "connect/other-tools.md#netdata",
     label: "Add this to health_alarm_notify.conf of each agent.",
     text: ({ api, key }) =>
       `SEND_OPSGENIE="YES"\nOPSGENIE_API_URL="${api.replace(/\/api\/v1$/, "")}"\nOPSGENIE_API_KEY="${key}"\ncase "$roles" in silent | disabled) SEND_OPSGENIE="NO" ;; esac`,
@@ -200,7 +200,7 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     id: "librenms",
     stem: "librenms",
     name: "LibreNMS",
-    page: "connect/common-tools.md#librenms",
+    page: "connect/other-tools.md#librenms",
     label: "Add an alert transport of the type Opsgenie with this URL.",
     text: ({ api, key, source }) => `${api}/sources/librenms/${source}?authkey=${key}`,
   },
@@ -278,7 +278,7 @@ function Instructions({ tool, account }) {
       lacksCommonAddress &&
       !tool.takesAllServers &&
       html`<p class="error">${t("This tool takes one URL, so it cannot send while that host is down.")}
-        <${ManualLink} page="one-address.md">${t("Give the site one address")}<//></p>`
+        <${ManualLink} page="production.md#one-address">${t("Give the site one address")}<//></p>`
     }
     ${tool.id === "alertmanager" && html`<${AlertmanagerAddress} source=${account.id} />`}
     ${tool.watchdog && html`<p>${t(tool.watchdog.label)}</p><${Copied} text=${tool.watchdog.text} />`}

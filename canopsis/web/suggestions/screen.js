@@ -75,7 +75,7 @@ function List({ days, changed }) {
       found &&
       html`<p>${t("From {count} alarms since {time}. Nothing changes until you accept a suggestion.", { count: number(found.alarms), time: brief(found.since) })}</p>
       ${found.suggestions.map(card)}
-      ${!found.suggestions.length && html`<p class="empty">${t("Nothing repeats often enough to suggest a rule.")} <${ManualLink} page="suggestions.md">${t("See the manual")}<//></p>`}
+      ${!found.suggestions.length && html`<p class="empty">${t("Nothing repeats often enough to suggest a rule.")} <${ManualLink} page="noise.md#suggestions">${t("See the manual")}<//></p>`}
       ${found.rejected.length > 0 && html`<details><summary>${t("Rejected")} (${found.rejected.length})</summary>${found.rejected.map(card)}</details>`}`
     }
   </section>`;

@@ -10,6 +10,6 @@ ansible_become_method: "{{ 'canopsis.canopsis.canopsis_runuser' if ansible_user 
 canopsis_user: canopsis
 canopsis_prefix: /opt/canopsis
 
-# The site's one address: its name, and a free IP address that moves between the hosts (docs/one-address.md).
+# The site's one address: its name, and a free IP address that moves between the hosts (docs/production.md).
 # canopsis_site_name: canopsis.example.org
 # loadbalancer_virtual_ip: 198.51.100.10
