@@ -34,10 +34,16 @@ export const placeOfWindow = (id) => placeOf(pathOfOne(WINDOWS), id);
  */
 export async function windowForm(names, first = []) {
   const body = operation("POST", WINDOWS)?.body ?? {};
-  const { formOf } = await import("../lists/rules.js");
-  const { pattern } = (await formOf(WINDOWS, body)).properties;
+  // Without a condition, the form opens without a request. Keys that are typed before it opens would act as shortcuts.
+  const pattern = [...first, ...names].includes("pattern") ? await loadPatternField(body) : {};
   const known = { ...body.properties, ...scheduleOf(body.properties), pattern, id: { type: "string", default: "", description: ID.label } };
   return { "x-fold": FOLD, properties: Object.fromEntries([...first, ...names].map((name) => [name, { ...known[name], "x-folded": RARE.includes(name) && !first.includes(name) }])) };
+}
+
+/** @param {import("../base/document.js").Schema} body */
+async function loadPatternField(body) {
+  const { formOf } = await import("../lists/rules.js");
+  return (await formOf(WINDOWS, body)).properties.pattern;
 }
 
 /**
