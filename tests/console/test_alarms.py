@@ -217,6 +217,40 @@ def test_alarm_details_load_the_full_history_without_duplicates(admin, site, gro
     assert texts[-1] == "disk is full"
 
 
+def test_shortcuts_work_while_the_code_of_the_details_is_loading(admin, site, group):
+    open_alarms(site, group, 1)
+    page, held = admin.page, []
+    page.route("**/alarms/detail.js", lambda route: held.append(route))  # noqa: PLW0108 - Playwright needs a function
+    admin.open(f"search={group}")
+    admin.row(group).click()
+    expect(page.locator(".drawer")).to_contain_text("Loading…")
+    page.keyboard.type("cdisk ordered\n")
+    expect(admin.row("disk ordered")).to_be_visible()
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    page.keyboard.type("s\n")
+    expect(admin.status_message("Snooze: 1 done")).to_be_visible()
+    admin.press("a")
+    expect(admin.status_message("Acknowledge: 1 done")).to_be_visible()
+    held.pop().continue_()
+    expect(page.locator(".steps")).to_contain_text("disk ordered")
+
+
+def test_code_that_fails_to_load_is_reported_and_loaded_again(browser, site, session):
+    with visiting(browser, site, strict=False, storage_state=session) as visitor:
+        page, modules = visitor.page, re.compile(r"/(alarms/detail|maintenance/quick)\.js$")
+        page.route(modules, lambda route: route.abort())
+        visitor.open("search=host01")
+        visitor.row("host01").click()
+        expect(page.locator(".drawer").get_by_role("alert")).to_contain_text("A part of the console did not load")
+        visitor.press("m")
+        expect(visitor.status_message("A part of the console did not load")).to_be_visible()
+        page.unroute(modules)
+        page.locator(".drawer").get_by_role("button", name="Refresh").click()
+        expect(page.locator(".steps li").first).to_be_visible()
+        visitor.press("m")
+        expect(page.get_by_role("dialog", name="Maintenance")).to_be_visible()
+
+
 def test_a_comment_and_a_ticket_are_seen_in_the_row(admin, site, group):
     open_alarms(site, group, 1)
     admin.open(f"search={group}")

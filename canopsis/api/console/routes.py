@@ -33,6 +33,7 @@ _PUSH_WORKER_POLICY = "default-src 'none'; script-src 'self'; img-src 'self'; co
 _STATIC_IMPORT = re.compile(r'^(?:import|export) [^;]*?from "(\.[^"]+)";', re.MULTILINE)
 _SCREEN = re.compile(r'name: "([\w-]+)"[^{}]*?load: \(\) => import\("\./([^"]+)"\)')
 _DEFAULT_SCREEN, _LIST_MODULE = "alarms", "lists/list.js"
+_ALARM_DETAILS_MODULE = "alarms/detail.js"
 _HOST = re.compile(r"[\w.-]+")
 
 resource = Resource("console", service="console", prefix=PAGE)
@@ -53,7 +54,7 @@ def page(call: Call) -> Response:
         "console.html",
         language=request.accept_languages.best_match([_SOURCE_LANGUAGE, *languages()]) or _SOURCE_LANGUAGE,
         languages=[_SOURCE_LANGUAGE, *languages()],
-        modules=modules_to_preload(request.args.get("screen", _DEFAULT_SCREEN)),
+        modules=modules_to_preload(request.args.get("screen", _DEFAULT_SCREEN), has_item="item" in request.args),
         styles=[name for name in names() if name.endswith(".css")],
         root=root_of(request.path),
         files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
@@ -135,9 +136,13 @@ def list_manual_headings(_call: Call) -> Response:
     return many(manual.list_headings())
 
 
-def modules_to_preload(screen: str) -> list[str]:
+def modules_to_preload(screen: str, *, has_item: bool = False) -> list[str]:
     """Return the JavaScript modules to preload when the web console opens on ``screen``."""
-    return sorted(_with_imports("app.js") | _with_imports(_screen_modules().get(screen, _LIST_MODULE)))
+    modules = _with_imports("app.js") | _with_imports(_screen_modules().get(screen, _LIST_MODULE))
+    if screen == "alarms" and has_item:
+        # The link in a notification opens the details at once.
+        modules |= _with_imports(_ALARM_DETAILS_MODULE)
+    return sorted(modules)
 
 
 @cache

@@ -3,18 +3,16 @@ import { call, getOne, Problem } from "../base/api.js";
 import { personName } from "../base/directory.js";
 import { below, operation } from "../base/document.js";
 import { html } from "../base/html.js";
+import { loadModule } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { route } from "../base/route.js";
 import { Store } from "../base/store.js";
 import { brief, number, t, title } from "../base/text.js";
 import { ask } from "../forms/ask.js";
-import { mayPlan } from "../maintenance/form.js";
-import { maintain } from "../maintenance/quick.js";
 import { complain, say } from "../ui/toast.js";
 import { causeOf, isFolded, leads } from "./causes/folding.js";
 import { askCause, lead } from "./causes/hand.js";
 import { findCoveredTeams } from "./covered_teams.js";
-import { askToPassOn, PASSING_ON } from "./manual_pages.js";
 import { findReplacedSnoozes } from "./model/applicability.js";
 import { makeTicket } from "./ticket.js";
 
@@ -24,6 +22,7 @@ import { makeTicket } from "./ticket.js";
 
 const ONE = "/api/v1/alarms/{alarm_id}";
 const MANY = "/api/v1/alarms/actions";
+const WINDOWS = "/api/v1/maintenance-windows";
 const PAUSES = [60, 120, 250, 500];
 const NAMED = 5;
 /** For how long alarms are put off, in seconds. */
@@ -31,6 +30,9 @@ const SPANS = [900, 3600, 14400, 86400, 604800];
 
 /** Actions that are for a cause alone, even on its line: its followers go where it goes, and it needs one ticket. */
 const ALONE = ["group", "ungroup", "declareticket"];
+
+/** Actions that pass an alarm on. Their steps in its history have the same names. */
+export const PASSING_ON = ["page", "escalate"];
 
 /** Parameters that open no dialog by themselves: acknowledging takes one click. */
 const OPTIONAL = ["message", "until_ok"];
@@ -61,6 +63,8 @@ const KNOWN = [
 /** Counts the actions that have finished, so that a screen without a live stream can reload at once. */
 export const finishedActions = new Store(0);
 
+export const loadMaintenance = () => loadModule(import("../maintenance/quick.js"));
+
 /**
  * Returns the actions that the reader may take, the most usual first.
  * @returns {Action[]}
@@ -74,7 +78,7 @@ export function actions() {
     const own = /** @type {Operation} */ (found.find((each) => each?.path.endsWith(`/${name}`)));
     return { name, label: t(known?.label ?? title(name)), key: known?.key ?? "", undo: known?.undo ?? "", operation: own };
   });
-  return mayPlan() ? [...listed, { name: "maintenance", label: t("Maintenance"), key: "m", undo: "" }] : listed;
+  return may(operation("POST", WINDOWS)) ? [...listed, { name: "maintenance", label: t("Maintenance"), key: "m", undo: "" }] : listed;
 }
 
 /**
@@ -84,7 +88,7 @@ export function actions() {
 export async function act(action, rows, asks = false) {
   if (!rows.length) return;
   if (!action.operation) {
-    await maintain(rows);
+    await loadMaintenance().then(({ maintain }) => maintain(rows)).catch(complain);
     return;
   }
   const count = coveredBy(action, rows);
@@ -92,7 +96,7 @@ export async function act(action, rows, asks = false) {
   const subject = rows.map((row) => row._id).join();
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
   if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
-  if (PASSING_ON.includes(action.name)) return askToPassOn(action, rows);
+  if (PASSING_ON.includes(action.name)) return loadModule(import("./manual_pages.js")).then(({ askToPassOn }) => askToPassOn(action, rows), complain);
   if (action.name === "resolve") return askToResolve(action, { heading: about, subject }, (parameters) => begin(action, rows, parameters));
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
   const { event_id: _, with_followers: __, alert_fingerprint: ___, message, ...own } = action.operation.body?.properties ?? {};

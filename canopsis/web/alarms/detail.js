@@ -3,7 +3,7 @@ import { get, getOne } from "../base/api.js";
 import { personName } from "../base/directory.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { mayRead, useLoaded } from "../base/loading.js";
-import { change, follow, link } from "../base/route.js";
+import { follow, link } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
 import { Affected } from "../business_services/affected.js";
 import { worded } from "../forms/control.js";
@@ -18,14 +18,13 @@ import { complain } from "../ui/toast.js";
 import { PagedInWords } from "../why/findings.js";
 import { ProblemState } from "../why/problem_state.js";
 import { useExplanation, Why } from "../why/section.js";
-import { act, actions, finishedActions, isMissing } from "./actions.js";
+import { act, actions, finishedActions, isMissing, PASSING_ON } from "./actions.js";
 import { Alerts, EndedAlerts } from "./alerts.js";
 import { HiddenCause } from "./causes/hidden_cause.js";
 import { InDetails } from "./causes/parts.js";
 import { asItFailed, marks } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
 import { translateMessage } from "./history_texts.js";
-import { PASSING_ON } from "./manual_pages.js";
 import { Explained, ToWindow } from "./marks.js";
 import { isApplicable } from "./model/applicability.js";
 import { hostLabel, outputText, serviceLabel } from "./naming.js";
@@ -64,11 +63,9 @@ export function Detail({ id, row, gone, followers = [], onLoad }) {
     return () => (clearInterval(timer), stopWatching(), ending.abort());
   }, [id, row?.rev, gone]);
   const known = alarm?._id === id ? alarm : row;
-  return html`<aside class="drawer" aria-label=${t("Details")}>
-    <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
+  return html`
     ${missing && (followers.length ? html`<${HiddenCause} followers=${followers} />` : html`<p class="empty">${t("Alarm not found.")}</p>`)}
-    ${known && !missing && html`<${Known} key=${id} alarm=${known} />`}
-  </aside>`;
+    ${known && !missing && html`<${Known} key=${id} alarm=${known} />`}`;
 }
 
 /** @param {{alarm: Row}} props */

@@ -3,8 +3,7 @@ import { displayName } from "../base/directory.js";
 import { html, useMemo, useState } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
-import { State } from "../ui/format.js";
-import { PROBLEM_STATES } from "../why/problem_state.js";
+import { PROBLEM_STATES, State } from "../ui/format.js";
 import { INFO, infosOf, isHeld, reader, titleOf } from "./fields.js";
 import { businessServiceLabels } from "./naming.js";
 

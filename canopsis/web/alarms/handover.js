@@ -2,7 +2,6 @@
 import { personName } from "../base/directory.js";
 import { html } from "../base/html.js";
 import { optionalItems } from "../base/loading.js";
-import { useStore } from "../base/store.js";
 import { brief, number, relative, t } from "../base/text.js";
 import { Copied } from "../ui/copy.js";
 import { open } from "../ui/dialog.js";
@@ -60,12 +59,8 @@ export function handover(rows, folds, duties) {
   return lines.join("\n");
 }
 
-/** @param {{list: import("./model/alarm_list.js").AlarmList}} props */
-export const Handover = ({ list }) => {
-  const isWhole = useStore(list.tally) !== null;
-  const show = async () => {
-    const text = handover(list.alarms.current.filter((row) => row.open), list.options.isFolded, await optionalItems("/api/v1/on-call", { limit: 100 }));
-    open(t("Handover report"), () => html`<${Copied} text=${text} />`);
-  };
-  return html`<button disabled=${!isWhole} onClick=${show}>${t("Handover report")}</button>`;
-};
+/** @param {import("./model/alarm_list.js").AlarmList} list */
+export async function showHandover(list) {
+  const text = handover(list.alarms.current.filter((row) => row.open), list.options.isFolded, await optionalItems("/api/v1/on-call", { limit: 100 }));
+  open(t("Handover report"), () => html`<${Copied} text=${text} />`);
+}

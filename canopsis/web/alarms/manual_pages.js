@@ -9,8 +9,6 @@ import { say } from "../ui/toast.js";
 import { reasonOf } from "../why/findings.js";
 
 const PAGES = "/api/v1/pages";
-/** The names of the actions, and of their steps in an alarm's history. */
-export const PASSING_ON = ["page", "escalate"];
 
 const recipientsField = () => ({ type: "array", items: { type: "string" }, title: t("Notify"), "x-addresses": true });
 

@@ -2,29 +2,29 @@
 import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useEffect, useLayoutEffect, useMemo, useState } from "../base/html.js";
+import { loadModule, useLoaded } from "../base/loading.js";
 import { me } from "../base/me.js";
 import { prefer, prefs } from "../base/prefs.js";
 import { change, filterBy, filterOf, route } from "../base/route.js";
-import { useStore } from "../base/store.js";
+import { Store, useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { ExportButton } from "../lists/csv.js";
 import { useKeys } from "../ui/keys.js";
 import { Menu } from "../ui/menu.js";
 import { NotLoaded } from "../ui/placeholder.js";
 import { Search } from "../ui/search.js";
-import { act, actions } from "./actions.js";
+import { complain } from "../ui/toast.js";
+import { act, actions, loadMaintenance } from "./actions.js";
 import { Badge } from "./badge.js";
 import { Board } from "./board.js";
 import { causeOf, countProblems, isFolded } from "./causes/folding.js";
 import { switchFolding } from "./causes/parts.js";
 import { chosen } from "./columns.js";
 import { screenCount } from "./count.js";
-import { Detail } from "./detail.js";
 import { tableOf } from "./export.js";
 import { counted, Facets } from "./facets.js";
 import { INFO, infosOf } from "./fields.js";
 import { GroupBy } from "./groups.js";
-import { Handover } from "./handover.js";
 import { selectAll, shortcuts } from "./keys.js";
 import { Columns } from "./layout.js";
 import { Live, MOST } from "./live.js";
@@ -39,6 +39,11 @@ import { Summary } from "./summary.js";
 import { UnnotifiedBanner } from "./unnotified.js";
 import { isDense, Views } from "./views.js";
 import { Welcome } from "./welcome.js";
+
+/** The module of the details, once it is loaded. */
+const detailModule = new Store(/** @type {typeof import("./detail.js") | null} */ (null));
+
+const loadDetail = async () => detailModule.set(await loadModule(import("./detail.js")));
 
 export function Alarms() {
   const state = useStore(route);
@@ -63,6 +68,16 @@ export function Alarms() {
     const stop = list.tally.watch(() => screenCount.set(list.options.isUnfiltered && list.tally.value ? countProblems(list.tally.value) : null));
     return () => (stop(), screenCount.set(null));
   }, []);
+  useEffect(() => {
+    if (state.board) return undefined;
+    const stop = list.tally.watch(() => {
+      if (!list.tally.value) return;
+      stop();
+      // Load these once the list is complete, so that a click or a shortcut does not wait. A failure is reported on first use.
+      Promise.allSettled([loadDetail(), loadMaintenance()]);
+    });
+    return stop;
+  }, [state.board]);
   useLayoutEffect(() => {
     const follow = () => selection.setOpened(route.value.item ?? "");
     follow();
@@ -129,6 +144,13 @@ function Tools({ list, filter, sort }) {
 }
 
 /** @param {{list: AlarmList}} props */
+function Handover({ list }) {
+  const isComplete = useStore(list.tally) !== null;
+  const show = async () => (await loadModule(import("./handover.js"))).showHandover(list);
+  return html`<button disabled=${!isComplete} onClick=${() => show().catch(complain)}>${t("Handover report")}</button>`;
+}
+
+/** @param {{list: AlarmList}} props */
 function Export({ list }) {
   const rows = useStore(list.tally);
   return rows && html`<${ExportButton} name="alarms" table=${async () => (list.settle(), tableOf(list.value))} />`;
@@ -191,6 +213,14 @@ function Chosen({ list, selection }) {
 /** @param {{list: AlarmList, selection: Selection, id: string}} props */
 function Opened({ list, selection, id }) {
   useStore(list);
+  const Detail = useStore(detailModule)?.Detail;
+  const { error } = useLoaded(!Detail && loadDetail, "details");
   const followers = list.alarms.byId.has(id) ? [] : list.value.filter((row) => causeOf(row) === id && !list.alarms.goneIds.has(row._id));
-  return html`<${Detail} id=${id} followers=${followers} row=${list.alarms.byId.get(id)} gone=${list.alarms.goneIds.has(id)} onLoad=${(/** @type {any} */ alarm) => selection.setLoadedAlarm(alarm)} />`;
+  const content = Detail
+    ? html`<${Detail} id=${id} followers=${followers} row=${list.alarms.byId.get(id)} gone=${list.alarms.goneIds.has(id)} onLoad=${(/** @type {any} */ alarm) => selection.setLoadedAlarm(alarm)} />`
+    : html`<${NotLoaded} error=${error} />${error && html`<button onClick=${() => location.reload()}>${t("Refresh")}</button>`}`;
+  return html`<aside class="drawer" aria-label=${t("Details")}>
+    <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
+    ${content}
+  </aside>`;
 }

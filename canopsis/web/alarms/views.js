@@ -2,6 +2,7 @@
 import { call, get, post, Problem } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect } from "../base/html.js";
+import { loadModule } from "../base/loading.js";
 import { may, me } from "../base/me.js";
 import { prefer, prefs } from "../base/prefs.js";
 import { filterOf, route, show } from "../base/route.js";
@@ -10,7 +11,6 @@ import { t } from "../base/text.js";
 import { ask, confirm } from "../forms/ask.js";
 import { same } from "../forms/value.js";
 import { download } from "../ui/copy.js";
-import { readTextFiles } from "../ui/encoding.js";
 import { Menu } from "../ui/menu.js";
 import { complain, say } from "../ui/toast.js";
 
@@ -118,6 +118,7 @@ async function viewsIn(file) {
 async function importAll(event) {
   const chosen = [...event.currentTarget.files];
   event.currentTarget.value = "";
+  const { readTextFiles } = await loadModule(import("../ui/encoding.js"));
   const [file] = await readTextFiles(chosen);
   if (!file) return;
   const found = await viewsIn(file);

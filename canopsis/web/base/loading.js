@@ -4,6 +4,7 @@ import { operation } from "./document.js";
 import { useEffect, useState } from "./html.js";
 import { may } from "./me.js";
 import { Store } from "./store.js";
+import { t } from "./text.js";
 
 /** @typedef {import("./api.js").Answer & Record<string, any>} Page */
 /** @typedef {{message: string, retry: () => unknown}} FailedRead */
@@ -23,6 +24,17 @@ function recordFailure(reader, failure) {
 
 /** @param {Problem} problem @returns {boolean} whether the same request may succeed later */
 const isTemporary = ({ status }) => [0, 401, 408, 429].includes(status) || status >= 500;
+
+/**
+ * Returns a module that is loaded on demand. Throws Problem.
+ * @template T @param {Promise<T>} request the result of `import()` @returns {Promise<T>}
+ */
+export const loadModule = (request) =>
+  request.catch((error) => {
+    console.error(error);
+    // Some browsers do not request a module again after a failure, until the page is reloaded.
+    throw new Problem(0, { detail: t("A part of the console did not load. Try again, or reload the page.") });
+  });
 
 /** @param {string} path */
 export const mayRead = (path) => may(operation("GET", path));

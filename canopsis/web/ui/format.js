@@ -13,6 +13,14 @@ export const statusOf = (status) => (status ? t(STATUSES[status] ?? "") : t("ok"
 /** How bad each state is. */
 export const RANK = [0, 1, 3, 2];
 
+/** What notifications have done about a problem. */
+export const PROBLEM_STATES = [
+  { name: "waiting", label: "Waiting" },
+  { name: "paged", label: "Paged" },
+  { name: "muted", label: "Muted" },
+  { name: "not_notified", label: "Not notified" },
+];
+
 const SECONDS = /^(t|at|timestamp|created|updated|last_event|resolved|until|wake_at|silent_since|sent_timestamp|last_used|expires)$/;
 const DATE = /^\d{4}-\d\d-\d\dT\d\d:\d\d/;
 

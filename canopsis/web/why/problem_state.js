@@ -2,16 +2,10 @@
 import { personName } from "../base/directory.js";
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
+import { PROBLEM_STATES } from "../ui/format.js";
 import { reasonOf, ruleOf, throughOf, untilOf } from "./findings.js";
 
 /** @typedef {{state: string, reason: string, text: string, detail?: string, by?: string, reached?: string[], until?: number, rule?: string, through?: string, alert?: string}} State */
-
-export const PROBLEM_STATES = [
-  { name: "waiting", label: "Waiting" },
-  { name: "paged", label: "Paged" },
-  { name: "muted", label: "Muted" },
-  { name: "not_notified", label: "Not notified" },
-];
 
 /** @param {{found: State | null | undefined}} props */
 export function ProblemState({ found }) {

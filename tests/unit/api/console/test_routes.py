@@ -39,6 +39,17 @@ def test_console_page_loads_only_its_own_existing_files(api):
     assert f'src="../{named[-1]}"' in api.get(f"{console.PAGE}/", None).text
 
 
+def test_alarm_list_preloads_no_more_than_release_1_2_0():
+    files = [*console.modules_to_preload("alarms"), *(name for name in console.names() if name.endswith(".css"))]
+    assert len(files) <= 132
+    assert sum(len(console.read(name).packed) for name in files) < 189_500
+
+
+def test_alarm_details_are_preloaded_only_for_a_link_to_an_alarm(api):
+    assert "alarms/detail.js" not in api.get(console.PAGE, None).text
+    assert "alarms/detail.js" in api.get(f"{console.PAGE}?item=a1", None).text
+
+
 def test_static_file_supports_gzip_and_etag(api):
     path = f"{console.PAGE}/1/app.js"
     packed = api.get(path, None, headers={"Accept-Encoding": "gzip"})
