@@ -107,7 +107,7 @@ function telling({ on, to, after, repeat, ack_timeout, nobody, hours, holidays, 
   const times = { hours: { hours: { ...hours, "x-control": HoursInput, "x-folded": true } }, holidays: { holidays: { ...holidays, "x-control": HolidaysInput, "x-with": "hours", "x-folded": true } } };
   const who = {
     to: { ...to, title: "Notify", description: RECIPIENTS.label, "x-addresses": true },
-    escalate: { ...escalate, ...ifPaging, title: "Escalation", items, "x-item": { title: "Step {number}", label: "Add a step" } },
+    escalate: { ...escalate, ...ifPaging, title: "Escalation", items, "x-item": { title: "Escalation step {number}", label: "Add an escalation step" } },
     after: { ...after, ...ifPaging, title: "Wait before the first message" },
     repeat: { ...repeat, ...ifPaging, title: "Remind every" },
     ack_timeout: { ...ack_timeout, ...ifPaging, title: "Acknowledgements expire after" },
