@@ -83,9 +83,10 @@ export function actions() {
 
 /**
  * Does something to alarms; asks first for what it takes, unless it takes nothing but a reason.
- * @param {Action} action @param {Row[]} rows @param {boolean} [asks] ask in any case
+ * @param {Action} action @param {Row[]} rows
+ * @param {{asks?: boolean, listed?: Row[]}} [options] `asks` opens the dialog in any case; `listed` has the alarms of the list
  */
-export async function act(action, rows, asks = false) {
+export async function act(action, rows, { asks = false, listed = [] } = {}) {
   if (!rows.length) return;
   if (!action.operation) {
     await loadMaintenance().then(({ maintain }) => maintain(rows)).catch(complain);
@@ -108,7 +109,7 @@ export async function act(action, rows, asks = false) {
   if (keepIfWorse) properties.keep_if_worse = { ...keepIfWorse, title: t("Even if it gets worse") };
   if (isAck && asks) properties.duration = { type: "number", enum: SPANS, title: t("Expires after") };
   if (others.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
-  const teams = await findCoveredTeams(action.name, rows, takesFollowers(action, rows)).catch(complain);
+  const teams = await findCoveredTeams(action.name, rows, { withFollowers: takesFollowers(action, rows), listed }).catch(complain);
   if (teams === undefined) return;
   const send = (/** @type {Record<string, any>} */ { whose, ...parameters }) =>
     teams?.own && whose !== "all" ? actOnOwn(action, rows, teams.own, parameters) : begin(action, rows, parameters);

@@ -2,25 +2,30 @@
 import { get, getOne } from "../base/api.js";
 import { loadDirectory, teamName } from "../base/directory.js";
 import { number, t } from "../base/text.js";
-import { leads } from "./causes/folding.js";
+import { causeOf, leads } from "./causes/folding.js";
 
 /** @typedef {import("./model/alarm_set.js").Row} Row */
 /** @typedef {{alarmId: string, key: string, team: string}} CoveredAlert */
 
 const MUTING = ["ack", "snooze", "cancel"];
 const PAGE_SIZE = 1000;
+/** Up to this many causes, their followers are read again, in case the list is out of date. */
+const MAX_CAUSES_TO_READ = 10;
 /** In an action, this names the checks without a key among an alarm's other alerts. */
 const WITHOUT_KEY = "(no key)";
 
 /**
  * Returns null unless an action covers the alerts of several teams.
  * Otherwise `summary` names them, and `own` has what belongs to the user's teams, if anything does.
- * @param {string} action @param {Row[]} rows @param {boolean} withFollowers
+ * @param {string} action @param {Row[]} rows
+ * @param {{withFollowers: boolean, listed?: Row[]}} options `listed` has the alarms that the console has already loaded
  */
-export async function findCoveredTeams(action, rows, withFollowers) {
+export async function findCoveredTeams(action, rows, { withFollowers, listed = [] }) {
   if (!MUTING.includes(action)) return null;
-  const followers = await Promise.all(withFollowers ? rows.filter(leads).map(loadFollowers) : []);
-  const alarms = new Map([...rows, ...followers.flat()].map((alarm) => [alarm._id, alarm]));
+  const covered = withFollowers ? [...rows, ...(await findFollowers(rows.filter(leads), listed))] : rows;
+  if (!hasSeveralTeams(covered)) return null;
+
+  const alarms = new Map(covered.map((alarm) => [alarm._id, alarm]));
   const alerts = [...alarms.values()].filter((alarm) => alarm.state).flatMap(listAlerts);
   /** @type {Map<string, number>} */
   const counts = new Map();
@@ -42,6 +47,16 @@ export async function findCoveredTeams(action, rows, withFollowers) {
   return { summary, own: sharedIds.size && own.alarmIds.length + own.alerts.length ? own : null };
 }
 
+/** A quick check that spares most bulk actions the listing of every alert. @param {Row[]} alarms */
+function hasSeveralTeams(alarms) {
+  const teams = new Set();
+  for (const { team, alerts } of alarms) {
+    if (team) teams.add(team);
+    if (alerts) for (const alert of alerts) if (alert.team) teams.add(alert.team);
+  }
+  return teams.size > 1;
+}
+
 /** @param {Row} alarm @returns {CoveredAlert[]} */
 function listAlerts(alarm) {
   /** @type {Record<string, any>[]} */
@@ -51,6 +66,17 @@ function listAlerts(alarm) {
     key: alert.fingerprint ? `${alert.connector ?? ""}/${alert.fingerprint}` : WITHOUT_KEY,
     team: alert.team || alarm.team || "",
   }));
+}
+
+/** @param {Row[]} causes @param {Row[]} listed @returns {Promise<Row[]>} */
+async function findFollowers(causes, listed) {
+  const listedByCause = Map.groupBy(causes.length > MAX_CAUSES_TO_READ ? listed : [], causeOf);
+  const groups = causes.map((cause) => {
+    const followers = listedByCause.get(cause._id);
+    const isComplete = followers && followers.length === cause.followers.alarms;
+    return isComplete ? followers : loadFollowers(cause);
+  });
+  return (await Promise.all(groups)).flat();
 }
 
 /** @param {Row} cause @returns {Promise<Row[]>} */

@@ -81,7 +81,7 @@ function Known({ alarm }) {
     ${alarm.open && html`<${Buttons} alarm=${alarm} />`}
     <${IncidentOfAlarm} alarm=${alarm} />
     <${InDetails} alarm=${alarm}>${actions().filter((each) => OF_FOLLOWERS.includes(each.name)).map((each) =>
-      html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}<//>
+      html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], { asks: event.shiftKey })}>${each.label}</button>`)}<//>
     <${ProblemState} found=${explanation?.problem_state} />
     <${Explained} alarm=${alarm} />
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
@@ -112,9 +112,9 @@ function Buttons({ alarm }) {
   const all = actions().filter((each) => !OF_FOLLOWERS.includes(each.name));
   const others = all.filter((each) => !BUTTONS.includes(each.name) && makesSense(each.name));
   const button = (/** @type {import("./actions.js").Action} */ each) => html`<button key=${each.name} class=${each.name === BUTTONS[0] ? "main" : ""} disabled=${!makesSense(each.name)}
-    onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`;
+    onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], { asks: event.shiftKey })}>${each.label}</button>`;
   const ack = all.find((each) => each.name === "ack");
-  const ackForAWhile = ack && html`<button key="ack-for" onClick=${() => act(ack, [alarm], true)}>${t("Acknowledge for a while")}</button>`;
+  const ackForAWhile = ack && html`<button key="ack-for" onClick=${() => act(ack, [alarm], { asks: true })}>${t("Acknowledge for a while")}</button>`;
   return html`<div class="actions main-actions" role="group" aria-label=${t("Actions")}>
     ${all.filter((each) => BUTTONS.includes(each.name)).map(button)}${others.length > 0 && html`<${Menu} label=${t("More")}>${others.map(button)}${ackForAWhile}<//>`}
   </div>`;

@@ -9,12 +9,16 @@ import { causeOf } from "./causes/folding.js";
 /** @param {import("./model/selection.js").Selection} selection */
 export const selectAll = (selection) => selection.selectAll() || complain(new Error(t("Alarms are still loading: try again in a moment.")));
 
-/** @param {import("./actions.js").Action} action @param {import("./model/selection.js").Selection} selection */
-function actOnTargets(action, selection) {
-  if (!selection.isAmbiguous) return act(action, selection.targets);
+/**
+ * @param {import("./actions.js").Action} action
+ * @param {import("./model/alarm_list.js").AlarmList} list
+ * @param {import("./model/selection.js").Selection} selection
+ */
+function actOnTargets(action, list, selection) {
+  if (!selection.isAmbiguous) return act(action, selection.targets, { listed: list.alarms.current });
   return choose(action.label, t("The alarm in the details is not among the selected ones. Which do you mean?"), [
     { label: t("The alarm in the details"), run: () => act(action, selection.currentAlarms) },
-    { label: t("{count} selected", { count: selection.value.size }), run: () => act(action, selection.selectedAlarms) },
+    { label: t("{count} selected", { count: selection.value.size }), run: () => act(action, selection.selectedAlarms, { listed: list.alarms.current }) },
   ]);
 }
 
@@ -48,7 +52,7 @@ export function shortcuts(list, selection) {
     { key: "K", label: t("Extend the selection up"), act: () => reach(-1) },
     { key: "x", label: t("Select or unselect"), act: () => selection.cursor && selection.toggle(selection.cursor) },
     { key: "*", label: t("Select all that match"), act: () => selectAll(selection) },
-    ...actions().filter((each) => each.key).map((each) => ({ key: each.key, label: each.label, act: () => actOnTargets(each, selection) })),
+    ...actions().filter((each) => each.key).map((each) => ({ key: each.key, label: each.label, act: () => actOnTargets(each, list, selection) })),
     { key: "Enter", label: t("Details"), act: () => selection.cursor && change({ item: selection.cursor }) },
     { key: "Escape", label: t("Close, or clear the selection"), act: () => (route.value.item ? change({ item: "" }) : selection.clear()) },
     { key: "o", label: t("Open or close the line of a problem"), act: open },

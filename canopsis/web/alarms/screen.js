@@ -205,7 +205,7 @@ function Chosen({ list, selection }) {
   return html`<div class="chosen" role="toolbar" aria-label=${t("Actions")}>
     <b>${t("{count} selected", { count: size })}</b>
     ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selectAll(selection)}>${t("Select all {count}", { count: number(all.length) })}</button>`}
-    ${actions().filter((each) => each.key || ["resolve", "ackremove"].includes(each.name)).map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.selectedAlarms, event.shiftKey)}>${each.label}</button>`)}
+    ${actions().filter((each) => each.key || ["resolve", "ackremove"].includes(each.name)).map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.selectedAlarms, { asks: event.shiftKey, listed: list.alarms.current })}>${each.label}</button>`)}
     <button class="quiet" aria-label=${t("Clear the selection")} onClick=${() => selection.clear()}>✕</button>
   </div>`;
 }

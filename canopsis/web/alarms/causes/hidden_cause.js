@@ -10,7 +10,7 @@ const ACTIONS = ["ack", "snooze"];
 export function HiddenCause({ followers }) {
   const { cause } = followers[0];
   const button = (/** @type {import("../actions.js").Action} */ action) =>
-    html`<button onClick=${(/** @type {MouseEvent} */ event) => act(action, followers, event.shiftKey)}>${action.label}</button>`;
+    html`<button onClick=${(/** @type {MouseEvent} */ event) => act(action, followers, { asks: event.shiftKey })}>${action.label}</button>`;
   const offered = actions().filter((action) => ACTIONS.includes(action.name));
   return html`<header><h2>${cause.name}</h2></header>
     <p class="explained">${t(cause.similar ? "This alarm is outside your scope. Within your scope, it is listed together with" : "This alarm is outside your scope. Within your scope, it is probably the cause of")}
