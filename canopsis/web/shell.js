@@ -87,14 +87,19 @@ async function showPhoneStartScreen() {
 const LoadingFailed = () => html`<main class="empty"><p role="alert">${t("This screen could not be loaded.")}</p><button onClick=${() => location.reload()}>${t("Refresh")}</button></main>`;
 
 /**
- * Returns the view of a screen once its code is loaded. A view may have a `Badge` for the bar at the top.
+ * Returns the view of a screen once its code and the names of people and teams are loaded.
+ * A view may have a `Badge` for the bar at the top. One with `awaitsNames` reads its data meanwhile, and waits for the names itself.
  * @param {Screen | undefined} screen
  */
 function useView(screen) {
   const [views, setViews] = useState(/** @type {Record<string, any>} */ ({}));
   useLayoutEffect(() => {
     if (!screen || views[screen.name]) return;
-    Promise.all([(screen.load ?? loadList)().catch(() => LoadingFailed), awaitNames()]).then(([view]) => setViews((before) => ({ ...before, [screen.name]: view })));
+    const names = awaitNames();
+    (screen.load ?? loadList)().catch(() => LoadingFailed).then(async (/** @type {any} */ view) => {
+      if (!view.awaitsNames) await names;
+      setViews((before) => ({ ...before, [screen.name]: view }));
+    });
   }, [screen]);
   return screen && views[screen.name];
 }

@@ -2,6 +2,7 @@
  * Keeps an alarm list current, by the live stream or else by polling.
  */
 import { encoded, get, Problem } from "../base/api.js";
+import { awaitNames } from "../base/directory.js";
 import { operation } from "../base/document.js";
 import { me } from "../base/me.js";
 import { Store } from "../base/store.js";
@@ -242,9 +243,11 @@ export class Live {
   }
 
   async *pages() {
+    const names = awaitNames();
     let after = "";
     for (let count = 0; count < MOST && !this.over; ) {
       const page = await get("/api/v1/alarms", { ...this.filter, limit: after ? PAGE : FIRST, after }, this.ending.signal);
+      await names;
       if (!after && page.next && this.list.options.isFolded && page.data.some(causeOf)) yield await this.causes();
       yield page;
       count += page.data.length;

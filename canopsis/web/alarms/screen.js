@@ -106,6 +106,7 @@ export function Alarms() {
 }
 
 Alarms.Badge = Badge;
+Alarms.awaitsNames = true;
 
 /**
  * Returns a filter with how the list is shown, which a search does not change.
