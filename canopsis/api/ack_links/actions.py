@@ -142,7 +142,7 @@ def _build_events(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> Ite
         fields["duration"] = choice.duration
     if _is_with_cause(grant, alarm):
         fields[WITH_CAUSE] = True
-    # A cause whose acknowledgement is only renewed has nothing pending.
+    # A cause that is already acknowledged has no pending keys, but its acknowledgement can be renewed.
     for alert_key in list_pending_keys(alarm, choice.action, grant.targets[alarm.id]) or [""]:
         # The id is stable, so a double tap or a retry after an unconfirmed publish counts once.
         event_id = blake2b(f"{link.id} {choice.action} {alarm.id}{alert_key}".encode(), digest_size=16).hexdigest()

@@ -28,7 +28,7 @@ class _Rendering(NamedTuple):
 
 
 class RenderedAlarms:
-    """Thread-safe. If it is full, it drops alarms at random: each list would push out the oldest before their turn."""
+    """A thread-safe cache. It evicts at random, because a full scan would always miss with oldest-first eviction."""
 
     def __init__(self) -> None:
         self._renderings: RRCache[str, _Rendering] = RRCache(MAX_BYTES, getsizeof=_Rendering.size)

@@ -114,7 +114,7 @@ def add_member(alerts: Sequence[Alert], alert: Alert) -> tuple[Alert | None, Ale
 
 
 def may_drop_tags(entry: Alert) -> bool:
-    """Whether an entry takes the alerts for which its alarm has no other room."""
+    """Whether an entry merges the alerts that exceed its alarm's limit."""
     return entry.fingerprint == _last_entry_name(entry.state)
 
 

@@ -107,11 +107,11 @@ class StoredConfiguration:
         return list(draft.apply(kind, self.documents.get(kind, {})).values())
 
     def parse_items(self, kind: ConfigKind[Any], draft: ConfigDraft) -> dict[str, Any]:
-        """Return the usable items of a kind as they are after a change, by id."""
+        """Return the valid items of a kind by id, with a draft applied."""
         return self._parse_usable(kind, draft.apply(kind.name, self.documents.get(kind.name, {})))
 
     def get_recipients(self, draft: ConfigDraft) -> Recipients:
-        """Return the recipients as they are after a change."""
+        """Return the recipients, with a draft applied."""
         recipients = {kind: dict(items) for kind, items in self._recipients.items()}
         for kind in directory.KINDS:
             for item_id in (item_id for own_kind, item_id in draft.items if own_kind == kind.name):

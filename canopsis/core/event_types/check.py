@@ -168,7 +168,7 @@ def find_reported_alert(event: Check, alarm: Alarm) -> Alert | None:
 
 
 def find_reporter(event: Check, alarm: Alarm, now: float) -> tuple[Alert, AlertReporter] | None:
-    """Return the alert that a check is about, and the check as its reporter. Merged alerts have no reporters."""
+    """Return the stored alert that a check reports, and the check's reporter. None if it is unknown or merged."""
     report = _build_report(event, min(event.timestamp, now))
     alert = find_stored_alert(alarm.alerts, report)
     return None if alert is None or alert.overflow is not None else (alert, report.reporter)

@@ -62,7 +62,7 @@ class Repeats:
         self._by_key: dict[str, list[Repetition]] = {}
 
     def find(self, event: Event, now: float) -> Repetition | None:
-        """Return the repetition that an event continues, unless the alarm must be written for it."""
+        """Return the repetition that an event continues, or None if the event needs a write of the alarm."""
         if type(event) is not Check or not (repetitions := self._by_key.get(event.alert_fingerprint)):
             return None
         content = _hash_content(event)
@@ -78,7 +78,7 @@ class Repeats:
             return
         alert, own = reported
         reporters = reporters_of(alert)
-        # A repeat can lift the silence of a source's Alertmanager, by dropping an expired reporter.
+        # A silenced alert needs every repeat applied, because one can expire the reporter that has the silence.
         if own not in reporters or any(reporter.silence for reporter in reporters):
             return
         others = [repetition for repetition in earlier if own != repetition.stored and repetition.stored in reporters]

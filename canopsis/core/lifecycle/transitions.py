@@ -74,7 +74,7 @@ def apply(
         return change
     if change.repeats_alert:
         # Alertmanager resends whole groups. Matching each alert against the rules again would take quadratic time.
-        # A timer that would fire before the next write is moved now. That costs less than its event.
+        # Move a timer that would fire before the next write. That costs less than handling its event.
         return _with_next_wake(change, rules, exactly=(change.alarm.wake_at or inf) < now + MAX_UNWRITTEN)
     if change.alarm.state and (alarm is None or not alarm.state):
         change = with_failure_start(change, alarm, around, now=now)

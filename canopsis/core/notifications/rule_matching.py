@@ -93,7 +93,7 @@ def with_state(subjects: AlertSubjects, state: int) -> AlertSubjects:
 
 
 def with_twin_field(rules: Rules, subjects: AlertSubjects) -> AlertSubjects:
-    """Add ``has_critical_twin`` if a rule reads it. It takes a look at every alert of the alarm."""
+    """Add ``has_critical_twin`` only if a rule reads it, because computing it scans all the alarm's alerts."""
     if HAS_CRITICAL_TWIN not in rules.fields:
         return subjects
     # The last subject of merged alerts has only the labels that all of them share.

@@ -171,7 +171,7 @@ class AlertInputs:
         )
 
     def list_silences(self, entities: Iterable[WatchedEntity]) -> Iterator[TriedAlert]:
-        """Yield the alerts about missing events that the change of a silence rule alters."""
+        """Yield the alerts about missing events that an edited silence rule would raise differently."""
         for entity in entities:
             before, after = self._before.build_silence(entity), self._after.build_silence(entity)
             if before.check is not None and _describe_silence(before) != _describe_silence(after):

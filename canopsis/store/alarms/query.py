@@ -134,7 +134,7 @@ def _pattern(query: AlarmQuery) -> Condition:
 
 
 def _match_word(query: AlarmQuery, show: Show, word: str) -> list[Condition]:
-    """Return the other patterns that find an alarm by a word: its short name, its team, its people or its history."""
+    """Return the conditions that match a search word against an alarm's short name, team, people and history."""
     patterns = query.match_name(word, _PEOPLE_AND_TEAMS)
     if DISPLAY_NAME.fullmatch(word.upper()):
         patterns.append({"display_name": word.upper()})

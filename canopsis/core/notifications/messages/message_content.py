@@ -143,7 +143,7 @@ def describe_alarm(
 ) -> MessageContent:
     """Return the body of a notification about one alarm, or about a root cause and the alarms grouped under it."""
     if context.occasion == "alerts_ended":
-        # The times and the owners of the alarm are those of the alerts that go on.
+        # The alarm's times and owners belong to the alerts that still fire.
         content = MessageContent(reason=explain(alert, happened, context))
         return _add_alert_list(content, [], ended=context.ended_alerts, zone=zone)
 

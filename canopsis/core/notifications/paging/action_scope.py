@@ -84,7 +84,7 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
 
 
 def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: Collection[str]) -> list[str]:
-    """Return the ids of the alerts that differ from one of some others only by a milder severity."""
+    """Return the ids in ``among`` whose alert differs from one in ``of`` only by a milder severity."""
     worse = [alert for alert in alerts if alert.id in of]
     return [
         alert.id

@@ -23,7 +23,7 @@ RECOVERY_GRACE = 360.0
 """
 
 REJOINING_TIME = 5.0
-"""A follower that fails again is without its cause until grouping has seen it. Up to these seconds, it never left."""
+"""A follower that rejoins its cause within this many seconds, as after failing again, counts as never having left."""
 
 MUTE_MARGIN = 60.0
 """Seconds after its planned end at which a mute is over even if the worker has not said so. Another may follow it."""

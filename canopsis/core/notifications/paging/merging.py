@@ -137,7 +137,7 @@ class _PageBuilder:
         about, destination, escalation = self.about, self._destination, self._escalation
         problems = self._active or self._ended
         states = [problem.timeline.worst_state if self._is_past else problem.alert_state for problem in problems]
-        # A page for a wider subject, such as similar alerts, lists those in place of the alarm's followers.
+        # A page about a group of similar alerts lists that group, and not the followers of its alarm.
         shows_followers = not self._is_past and escalation.subject == about.history.id
         states += self._list_follower_states() if shows_followers else ()
         thread = self._group.log.find_thread(about.history.id, destination.name)
@@ -289,7 +289,7 @@ class _PageBuilder:
         # In a group of similar alerts, the earlier page may have been about another member.
         log, name = self._group.log, self._destination.name
         about_alarm = log.pages_about(self.about.history.id)
-        # The followers of a new cause may have been paged, but the cause is news.
+        # A new cause gets a first page, even if its followers have been paged.
         is_follower = problem.cause is self.about and problem.member is not self.about
         earlier = [*about_alarm, *(() if is_follower else log.pages_mentioning(problem.member.alarm.entity_id))]
         received = [page for page in earlier if page.is_delivered and page.entry.destination == name]

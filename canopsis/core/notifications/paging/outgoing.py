@@ -80,7 +80,7 @@ class OutgoingMessage:
                 subject = subjects_of_alert(snapshot, alert)[0]
                 snapshot |= {name: subject[name] for name in ("output", "long_output")}
         if context.occasion == "alerts_ended":
-            # The alarm shows the alerts that go on for other recipients. For this one, it has recovered.
+            # The alarm's state comes from other recipients' alerts. For this recipient, it has recovered.
             recovered = {"state": 0, "alerts": [], "output": context.ended_alerts[0], "long_output": ""}
             snapshot |= recovered | {"followers": None, "tags": alarm.entity_tags, "alert_labels": alarm.alert_labels}
         if snapshot["followers"] and (self.names_related or alarm.similar_key):

@@ -120,7 +120,7 @@ class Problem:
 
     @property
     def renewed_at(self) -> float:
-        """When its alert last began. One that starts again after the rule's hours waits for the next ones."""
+        """When its alert last began. A new start after the rule's hours is ignored until those begin again."""
         is_after_hours = self.hours is not None and self.hours.stop <= self.timeline.renewed_at
         return self.timeline.began_at if is_after_hours else self.timeline.renewed_at
 

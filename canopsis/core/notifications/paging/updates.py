@@ -403,7 +403,7 @@ class Updater:
             yield from self._log_shared_resolutions(subscriber, rule.rule.id)
 
     def _log_shared_resolutions(self, subscriber: _Subscriber, rule_id: str) -> Iterator[OutgoingMessage]:
-        """Record for the similar alarms that a resolution calls cleared that their own pages are out of date."""
+        """Log a resolution for each similar alarm that it reports as cleared, so that a return is paged again."""
         name = subscriber.destination.name
         if self._tracks_each_alarm(subscriber):
             return
@@ -439,7 +439,7 @@ class Updater:
         return last.entry.subject in self._similar_keys
 
     def _list_ended_alerts(self, member: Member, subscriber: _Subscriber) -> list[AlertHistory]:
-        """Return the alerts that a destination was paged for, once the alarm fires on only for other recipients."""
+        """Return the alerts that a destination was paged for, if all have ended while the alarm's others still fire."""
         if len(member.history.alerts) < 2 or not member.state or not member.is_open:
             return []
         mentions = (entry.mentions.get(member.alarm.entity_id, {}) for entry in subscriber.thread)
@@ -492,7 +492,7 @@ class Updater:
         return not group.has_passed(self._find_next_summary_time(subscriber)) or self._awaits_summary(subscriber)
 
     def _stands_for_failing_alarm(self, member: Member, subscriber: _Subscriber) -> bool:
-        """Whether a page about an alarm is the last that a destination has about another, which still fails."""
+        """Whether a page about this alarm is a destination's latest news of another alarm that still fails."""
         group, name = self._group, subscriber.destination.name
         for entry in group.log.find_thread(member.history.id, name):
             for entity_id in entry.mentions.keys() - {member.alarm.entity_id}:
