@@ -85,7 +85,11 @@ class Comparison:
 
     def find_missed_alerts(self):
         """Return the alerts that Alertmanager notified, and that no page from Canopsis names or counts."""
+        # A count does not say which alerts it stands for. One that another page names does not need it.
+        all_texts = "\n".join(page.text for page in self.pages)
+        named_tokens, named_targets = set(TOKEN.findall(all_texts)), set(TARGET.findall(all_texts))
         missed, covered = self.list_notified_alerts(), []
+        missed.sort(key=lambda alert: (alert.token in named_tokens, alert.target in named_targets))
         for page in self.pages:
             started = [alert for alert in missed if alert.start <= page.received]
             still_firing = [alert for alert in covered if alert.end > page.received]
