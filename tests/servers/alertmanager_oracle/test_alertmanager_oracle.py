@@ -27,8 +27,12 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 ALERT_COUNT = int(os.environ.get("CANOPSIS_TEST_ALERTS", "1000"))
-SECONDS = 780
-"""The last alert starts or ends within seven and a half minutes, and its message can take five more."""
+SECONDS = 840
+"""The last message can fall due after 13 minutes, and the site gets one more to send it.
+
+A replica that was killed at 100 seconds goes on reporting an alert that ended meanwhile, until its last sample is five
+minutes old. If that alert is a cause, its followers then get six minutes to recover.
+"""
 
 TRANSCRIPT = ROOT / "log" / "tests" / f"alertmanager-oracle-{SEED}.json"
 
