@@ -17,7 +17,7 @@ from canopsis.api.grouping.members import indirect_action_fields
 from canopsis.base.hashing import blake2b
 from canopsis.base.ids import derived_id
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.alarms.change import PAGED_FOR_ALL, WITH_CAUSE
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.regroup import GroupMembership, Regroup
@@ -287,7 +287,8 @@ class AlarmList:
         fields = {"author": f"operator at {act.at}"} | ({"duration": act.duration} if act.duration else {})
         for target in simulation.pipeline.targets_of(page.id):
             alarm = keep_covered_alerts(self.by_id[target.alarm_id], target)
-            fields |= {"alarm_id": alarm.id, "extra": {WITH_CAUSE: True} if target.with_cause else {}}
+            extra = {WITH_CAUSE: target.with_cause, PAGED_FOR_ALL: target.is_paged_for_all}
+            fields |= {"alarm_id": alarm.id, "extra": extra}
             for key in list_pending_keys(alarm, act.action, target):
                 self.apply(self._event(struct, entity_of(alarm), alert_fingerprint=key, **fields))
 

@@ -19,7 +19,7 @@ from canopsis.api.http.call import Call
 from canopsis.base.hashing import blake2b
 from canopsis.base.translations import Texts
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.alarms.change import PAGED_FOR_ALL, WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.notifications.messages.ack_links import AckLink, LinkUse
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
@@ -142,6 +142,8 @@ def _build_events(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> Ite
         fields["duration"] = choice.duration
     if _is_with_cause(grant, alarm):
         fields[WITH_CAUSE] = True
+    if len(alarm.alerts) > 1 and grant.targets[alarm.id].is_paged_for_all:
+        fields[PAGED_FOR_ALL] = True
     # A cause that is already acknowledged has no pending keys, but its acknowledgement can be renewed.
     for alert_key in list_pending_keys(alarm, choice.action, grant.targets[alarm.id]) or [""]:
         # The id is stable, so a double tap or a retry after an unconfirmed publish counts once.

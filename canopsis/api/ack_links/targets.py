@@ -26,7 +26,8 @@ def find_link_targets(call: Call, link: AckLink, about: Sequence[Alarm]) -> dict
     for alarm_id, page in pages.items():
         decision = by_history.get(page.history)
         covered = [] if decision is None else find_targets(page, decision, partial(_read_alerts, call))
-        if decision is not None and covered[:1] == [Target(alarm_id, None)]:
+        covers_whole_alarm = any(target.alarm_id == alarm_id and target.alert_ids is None for target in covered)
+        if decision is not None and covers_whole_alarm:
             covered += _list_unpaged_followers(alarm_id, decision)
         targets[alarm_id] = covered
     return targets

@@ -14,6 +14,7 @@ from msgspec import structs
 
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alarm import MUTING_MARKS, SYSTEM, Alarm, Alert, Mark, MutingMark, Step, status_of
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.marks import keeps_manual_state, marks_ended_by
 from canopsis.core.events.event import Event
 
@@ -28,6 +29,9 @@ _BASE32_PAIRS = [first + second for first in _BASE32 for second in _BASE32]
 
 WITH_CAUSE = "with_cause"
 """The extra field that marks an action as applied to an alarm's whole group, not to that alarm specifically."""
+
+PAGED_FOR_ALL = "paged_for_all"
+"""The extra field of an action from a page that was sent for all the alarm's alerts. It counts as one on each."""
 
 ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 
@@ -151,6 +155,8 @@ class Draft:
         is_with_cause = self.event.extra.get(WITH_CAUSE) and (self.alarm.cause is None or self.alarm.cause_id)
         self.set(**{name: mark}, with_cause=[*others, name] if is_with_cause else others)
         self.set(mark_states=self.alarm.mark_states | {name: self.alarm.state})
+        if self.event.extra.get(PAGED_FOR_ALL) and len(self.alarm.alerts) > 1:
+            self.set(alerts=[_with_own_mark(alert, name) for alert in firing_alerts(self.current())])
 
     def unmark(self, name: MarkName, author: str, message: str | None = None) -> None:
         """Remove an acknowledgement, assignee, cancellation or snooze, and add a history step for that."""
@@ -304,3 +310,8 @@ def truncate_message(text: str) -> str:
         return text
     encoded = text.encode()
     return text if len(encoded) <= MAX_MESSAGE else encoded[: MAX_MESSAGE - 3].decode(errors="ignore") + "…"
+
+
+def _with_own_mark(alert: Alert, name: MutingMark) -> Alert:
+    mark = alert.find_mark(name)
+    return alert if mark is None else alert.with_mark(structs.replace(mark, is_shared=False))

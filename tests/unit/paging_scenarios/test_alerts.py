@@ -3143,3 +3143,32 @@ def test_an_alert_that_a_page_listed_before_it_was_due_is_announced_as_new():
     )
     _, second = (message for message in observations.messages if message.is_page)
     assert "1 new alert" in second.subject
+
+
+def test_acknowledgement_from_a_page_about_all_alerts_also_stops_a_later_rule():
+    assert_guarantee_holds(
+        Report(
+            at("08:40:48.3"),
+            "sw2-h0/shared",
+            CRITICAL,
+            key="alert102",
+            format="alertmanager",
+            replica="b",
+            team="net",
+            labels={"severity": "critical"},
+            started=at("08:40:48.3"),
+        ),
+        Report(
+            at("08:40:58.1"),
+            "sw2-h0/shared",
+            CRITICAL,
+            key="alert100",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical"},
+            started=at("08:40:58.1"),
+        ),
+        Act(at("08:45:07.398"), "sw2-h0/shared", "ack", from_page="pager"),
+        rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("alarm:team", "ops-chat"), after=300)),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )

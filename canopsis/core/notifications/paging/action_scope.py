@@ -22,11 +22,13 @@ class Target(NamedTuple):
     Attributes:
         alert_ids: Its alerts that are covered, or None for all.
         with_cause: Whether it is covered together with its cause, so that the action ends when it leaves the group.
+        is_paged_for_all: Whether the page was sent for each alert. If not, other recipients still get their one page.
     """
 
     alarm_id: str
     alert_ids: tuple[str, ...] | None
     with_cause: bool = False
+    is_paged_for_all: bool = False
 
 
 def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str], Sequence[Alert]]) -> list[Target]:
@@ -74,12 +76,16 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
             covered[about] = {index for index, alert in enumerate(about.history.alerts) if alert.id in named}
         covered |= {problem.member: paged[problem.member] for problem in others if has_no_escalation}
         if about in covered:
-            targets.append(Target(about.alarm.id, list_alert_ids(about.alarm, about)))
+            alert_ids = list_alert_ids(about.alarm, about)
+            targets.append(Target(about.alarm.id, alert_ids, is_paged_for_all=not is_by_hand))
             del covered[about]
     covers_cause = bool(targets) and targets[0].alert_ids is None
     for member in covered:
         with_cause = covers_cause and about is not None and member.phase.cause == about.alarm.id
-        targets += [Target(alarm.id, list_alert_ids(alarm, member), with_cause) for alarm in member.alarms]
+        targets += [
+            Target(alarm.id, list_alert_ids(alarm, member), with_cause, is_paged_for_all=True)
+            for alarm in member.alarms
+        ]
     return targets
 
 
