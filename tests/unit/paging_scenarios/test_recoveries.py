@@ -15,6 +15,7 @@ from tests.paging_simulator.scenario import (
     Rota,
     Rule,
     SaveRule,
+    Step,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
@@ -341,4 +342,60 @@ def test_a_follower_that_keeps_returning_with_its_cause_does_not_page_again():
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )
+
+
+def test_acknowledging_a_cause_that_fails_again_does_not_mute_its_former_follower():
+    assert_guarantee_holds(
+        Report(at("07:34:10.6"), "sw2-h1", CRITICAL),
+        Report(
+            at("07:37:05.8"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("07:37:05.8"),
+            expires=at("07:41:45.8"),
+        ),
+        Report(
+            at("07:39:01"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert2",
+            team="web",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("07:42:33.8"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("07:39:03.8"),
+            expires=at("07:47:13.8"),
+        ),
+        Report(at("07:42:38.8"), "sw2-h1", OK),
+        Report(at("07:43:51.7"), "sw2-h1", CRITICAL),
+        Act(at("07:46:15.62"), "sw2-h1", "ack", on_cause=True, with_followers=True),
+        Report(
+            at("07:49:33.8"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="prometheus",
+            team="net",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("07:39:03.8"),
+            expires=at("07:54:13.8"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)),), label="monitor:prod"),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800),
+            Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
     )

@@ -109,12 +109,14 @@ class Stay(NamedTuple):
     Attributes:
         end: When it left. If the cause had recovered by then, the end of the time that followers get to report.
         recovered_at: When the cause recovered, or NEVER.
+        left_at: When the alarm list stopped showing it under the cause.
     """
 
     cause: Member
     start: float
     end: float
     recovered_at: float
+    left_at: float
 
 
 @dataclass(eq=False)
@@ -285,7 +287,7 @@ def _find_stays(member: Member, causes: Mapping[str, Member]) -> list[Stay]:
             start = stays.pop().start
         elif stays and joined_at < stays[-1].end:
             stays[-1] = stays[-1]._replace(end=joined_at)
-        stays.append(Stay(cause, start, end, recovered_at))
+        stays.append(Stay(cause, start, end, recovered_at, left_at))
     return stays
 
 

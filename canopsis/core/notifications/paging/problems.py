@@ -317,7 +317,7 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
         end = recorded_end if stay.cause.is_open else min(recorded_end, mute.until)
         if mute.reason == "maintenance":
             period = MutePeriod(max(start, stay.start), min(end, stay.end), mute)
-        elif max(stay.start, timeline.began_at) <= mute.at <= timeline.break_at:
+        elif max(stay.start, timeline.began_at) <= mute.at <= min(stay.left_at, timeline.break_at):
             inherited = Mute(mute.reason, mute.author, mute.at, mute.until, "with_cause")
             period = MutePeriod(start, min(end, stay.end, timeline.find_mute_end(mute)), inherited)
         else:
