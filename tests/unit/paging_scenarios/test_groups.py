@@ -1481,3 +1481,33 @@ def test_a_problem_that_a_repair_ended_is_not_reported_long_afterwards():
         hosts=(Host("db1", "sw1", "dba"),),
     )
     assert len(observations.messages) == 1
+
+
+def test_alerts_of_one_alarm_keep_their_own_escalation_together():
+    assert_guarantee_holds(
+        Report(
+            at("05:04:47.2"),
+            "sw1-h2/app0",
+            WARNING,
+            key="alert2",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("05:05:31.8"),
+            "sw1-h2/app0",
+            WARNING,
+            key="alert1",
+            format="prometheus",
+            team="net",
+            labels={"severity": "warning"},
+            started=at("05:05:31.8"),
+            expires=at("05:10:11.8"),
+        ),
+        Report(at("05:07:09.4"), "sw1", CRITICAL),
+        Report(at("05:07:11.3"), "sw1", OK),
+        Override(at("05:07:35"), at("05:52:17"), "ops", "erin"),
+        rules=(Rule("rule0", to=("rota:ops",), after=120),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )

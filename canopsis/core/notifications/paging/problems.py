@@ -241,8 +241,11 @@ def _keeps_own_escalation(problem: Problem, stay: Stay, group: Group) -> bool:
     entries = (page.entry for page in pages if began_at <= page.entry.at < stay.start)
     if not any(find_own_claim(problem, entry.claims, group) for entry in entries):
         return False
-    _, cause_began_at = stay.cause.find_change(stay.start)
-    return began_at < cause_began_at - max(INDEPENDENT_LEAD, problem.rule.act.after)
+    # The alerts of one alarm stay together. An alarm that has recovered and failed again with its cause follows that.
+    same_rule = (other for other in problem.member.alarm.timelines if other.rule == problem.timeline.rule)
+    first_began_at = min(other.began_at for other in same_rule if began_at <= other.ends_at)
+    failing_since = max(first_began_at, problem.member.find_last_failure(stay.start))
+    return failing_since < stay.cause.find_last_failure(stay.start) - max(INDEPENDENT_LEAD, problem.rule.act.after)
 
 
 def _choose_subject(problem: Problem, group: Group) -> None:
