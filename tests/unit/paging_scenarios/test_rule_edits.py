@@ -186,3 +186,22 @@ def test_the_link_for_an_ended_alert_does_not_snooze_another():
         rules=(Rule("rule1", to=("pager",), label="severity:critical"),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
     )
+
+
+def test_new_rule_does_not_page_those_again_who_were_paged_before_the_state_improved():
+    assert_guarantee_holds(
+        Report(at("03:35:47.4"), "sw2-h0/sql", CRITICAL),
+        Report(at("03:47:05.1"), "sw2-h0/sql", WARNING),
+        SaveRule(
+            at("03:48:04.8"),
+            Rule(
+                "rule1", to=("rota:ops", "ops-chat"), escalate=(Step(900, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        rules=(
+            Rule(
+                "rule0", to=("rota:ops", "ops-chat"), escalate=(Step(900, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )

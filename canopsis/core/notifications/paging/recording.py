@@ -381,13 +381,25 @@ def _list_rules(span: AlertSpan) -> set[str]:
 
 
 def _replace_last_span(alert: AlertHistory, span: AlertSpan) -> AlertHistory:
-    """The spans before it that differ only in their mutes get its rules too, so that a problem keeps its start."""
-    *earlier, last = alert.spans
-    for index, other in reversed(list(enumerate(earlier))):
-        if structs.replace(other, at=last.at, mutes=last.mutes, lag=last.lag) != last:
+    """The earlier spans of the same failure get its rules too, so that the pages about those still count."""
+    spans = [*alert.spans[:-1], span]
+    added = _list_rules(span) - _list_rules(alert.spans[-1])
+    for index, other in reversed(list(enumerate(alert.spans[:-1]))):
+        if other.is_final or (not other.state and other.at + RECOVERY_TIME <= spans[index + 1].at):
             break
-        earlier[index] = structs.replace(other, routes=span.routes)
-    return structs.replace(alert, spans=(*earlier, span))
+        if other.state:
+            spans[index] = structs.replace(other, routes=_add_rules(other.routes, added, span.routes))
+    return structs.replace(alert, spans=tuple(spans))
+
+
+def _add_rules(routes: Iterable[Route], rule_ids: Set[str], newer: Iterable[Route]) -> tuple[Route, ...]:
+    """Add some rules to the routes of the teams for which a newer route has them."""
+    by_team = {route.team: route for route in routes}
+    for new in newer:
+        route = by_team.get(new.team) or Route((), new.owners, team=new.team)
+        rules = dict.fromkeys([*route.rules, *(rule for rule in new.rules if rule in rule_ids)])
+        by_team[new.team] = structs.replace(route, rules=tuple(rules))
+    return tuple(by_team.values())
 
 
 def _forget_rules(alert: AlertHistory, rule_ids: Set[str]) -> AlertHistory:
