@@ -309,3 +309,21 @@ def test_a_shared_resolution_leaves_out_an_alarm_whose_page_stands_for_one_that_
         ),
         groups_bursts=True,
     )
+
+
+def test_acknowledgement_from_a_page_for_two_teams_covers_both_after_a_handover():
+    assert_guarantee_holds(
+        Absence(at("15:45:28"), at("18:12:06"), "bob", replacement="dave"),
+        Report(at("15:58:32.5"), "sw1-h1/pod", WARNING),
+        Report(at("15:59:35.3"), "sw1-h0/pod", CRITICAL),
+        Act(at("16:03:11.398"), "sw1-h0/pod", "ack", from_page="dave-phone"),
+        Act(at("16:05:17.098"), "sw1-h2/pod", "snooze", duration=120, from_page="web-chat"),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="dba"),
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw1-h2", parent="sw1", team="web"),
+        ),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave",), 7200)),
+        groups_bursts=True,
+    )

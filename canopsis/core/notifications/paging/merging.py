@@ -130,6 +130,10 @@ class _PageBuilder:
                 # A step exists only in the rule that has taken it.
                 other = self._escalation if self._owed.occasion == "escalation" else running[0]
                 self._escalation, self._claiming = next(same_rule, other), [*running, *self._claiming]
+        else:
+            # The page also counts for the other escalations that it names, and for the steps that those have reached.
+            named = (each for each in others if each.goal is Goal.RESPONSE and each.request is None)
+            self._claiming = list(dict.fromkeys([*self._claiming, *named]))
         self._is_past = not self._active
         self.about = self._choose_alarm()
 
