@@ -5,14 +5,19 @@ from tests.paging_simulator.scenario import (
     OK,
     UNKNOWN,
     WARNING,
+    Absence,
     Act,
+    DeleteRule,
     Host,
+    Outage,
+    Override,
     PageByHand,
     Report,
     Rota,
     Rule,
     SaveRule,
     Step,
+    Window,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at
 
@@ -204,4 +209,55 @@ def test_new_rule_does_not_page_those_again_who_were_paged_before_the_state_impr
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )
+
+
+def test_link_from_before_an_edit_does_not_mute_a_later_alert_of_the_new_recipients():
+    assert_guarantee_holds(
+        Override(at("13:56:15"), at("14:37:25"), "dba", "carol"),
+        Report(at("14:01:51.6"), "sw1-h1/app0", CRITICAL, key="alert1"),
+        SaveRule(at("14:03:08.7"), Rule("rule0", to=("ops-chat",), after=120)),
+        Report(at("14:06:26.5"), "sw1-h1/app0", CRITICAL),
+        Act(at("14:07:47.598"), "sw1-h1/app0", "ack", from_page="carol-phone"),
+        rules=(Rule("rule0", to=("rota:dba",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        fallback=("contact:boss",),
+    )
+
+
+def test_link_of_a_deleted_rule_does_not_mute_a_cause_that_it_never_paged_for():
+    assert_guarantee_holds(
+        Outage(at("10:52:01"), at("11:21:55"), "alice-phone", False),
+        Report(at("10:52:27.6"), "sw2", CRITICAL),
+        Report(
+            at("10:52:57.5"),
+            "sw2-h1/app0",
+            CRITICAL,
+            key="alert1",
+            format="alertmanager",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("10:52:57.5"),
+        ),
+        DeleteRule(at("10:53:09.4"), "rule0"),
+        SaveRule(at("10:53:09.4"), Rule("rule2", to=("contact:alice",), after=30)),
+        Absence(at("10:56:30"), at("12:14:43"), "bob", replacement="alice"),
+        Act(at("11:01:34.798"), "sw2-h1/app0", "ack", from_page="ops-chat"),
+        rules=(Rule("rule0", to=("ops-chat",), label="severity:critical"), Rule("rule1", to=("alarm:team",))),
+        hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800),
+            Rota("dba", ("dave",), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        fallback=("noc",),
+    )
+
+
+def test_link_in_the_page_about_a_cause_covers_a_follower_that_has_left_it():
+    assert_guarantee_holds(
+        Report(at("05:38:19.3"), "sw2-h0/disk", CRITICAL),
+        Report(at("05:38:26.3"), "sw2-h0", CRITICAL),
+        Window(at("05:43:06"), at("06:01:35"), matchers={"instance": "sw2-h0", "alertname": "sw2-h0"}),
+        Act(at("05:46:47.398"), "sw2-h0", "ack", from_page="web-chat"),
+        rules=(Rule("rule0", to=("alarm:team",), after=120, escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )

@@ -72,9 +72,11 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
             covered[about] = set(range(len(about.history.alerts)))
         elif has_no_escalation or pages_nobody:
             # Its rule has gone or no longer matches, so it stands for the alerts that it named.
-            named = page.mentions.get(about.alarm.entity_id, ())
+            mentions = page.mentions.get(about.alarm.entity_id, {})
+            named = {alert_id for alert_id, mention in mentions.items() if mention.claims or pages_nobody}
             covered[about] = {index for index, alert in enumerate(about.history.alerts) if alert.id in named}
-        covered |= {problem.member: paged[problem.member] for problem in others if has_no_escalation}
+        counted = (problem for problem in others if is_by_hand or problem.timeline.began_at <= page.at)
+        covered |= {problem.member: paged[problem.member] for problem in counted if has_no_escalation}
         if about in covered:
             alert_ids = list_alert_ids(about.alarm, about)
             targets.append(Target(about.alarm.id, alert_ids, is_paged_for_all=not is_by_hand))
@@ -106,22 +108,24 @@ def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: C
 def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decision: Decision) -> bool:
     named = page.mentions.get(problem.member.alarm.entity_id, {})
     is_named = problem.alert_id in named and problem.timeline.began_at <= page.at
-    if not is_named and about not in (problem.member, problem.cause):
+    page_id = page.page_id or page.id
+    covers = [cover for cover in problem.covers if (cover.page.entry.page_id or cover.page.entry.id) == page_id]
+    # A follower keeps the escalation of its group when it leaves that.
+    if not is_named and about not in (problem.member, problem.cause) and not any(cover.claim for cover in covers):
         return False
     # A page also lists the alerts that a person had already snoozed. A shorter snooze must not replace theirs.
     was_for_others = is_named and not named[problem.alert_id].claims and any(other.claims for other in named.values())
     if was_for_others and problem.mute is not None and problem.mute.reason == "snoozed" and problem.mute.at < page.at:
         return False
     # One page can serve several rules, also one that fell due a moment after it was sent.
-    pages = (
-        cover
-        for cover in problem.covers
-        if (cover.page.entry.page_id or cover.page.entry.id) == (page.page_id or page.id)
-    )
     escalations = (each for each in decision.escalations if problem in each.covered_problems)
-    if any(pages) and any(page.destination in each.responsible for each in escalations):
+    is_responsible = any(page.destination in each.responsible for each in escalations)
+    if covers and is_responsible:
         return True
-    return find_own_claim(problem, page.claims, decision.group) is not None
+    claim = find_own_claim(problem, page.claims, decision.group)
+    # After an edit of the rule, an alert that has begun since the page may have other recipients.
+    is_unchanged = claim is not None and claim.signature == problem.rule.act.signature
+    return is_unchanged or (claim is not None and (is_responsible or problem.timeline.began_at <= page.at))
 
 
 def keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:
