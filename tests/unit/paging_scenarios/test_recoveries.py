@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     OK,
     UNKNOWN,
     WARNING,
+    Absence,
     Act,
     Channel,
     Host,
@@ -398,4 +399,17 @@ def test_acknowledging_a_cause_that_fails_again_does_not_mute_its_former_followe
             Rota("ops", ("alice", "bob", "carol"), 28800),
             Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+    )
+
+
+def test_wait_after_a_recovery_does_not_delay_the_step_after_an_acknowledged_handover():
+    assert_guarantee_holds(
+        Report(at("04:11:35.5"), "sw2", CRITICAL),
+        Report(at("04:12:01.6"), "sw2-h1", CRITICAL),
+        Act(at("04:19:27.803"), "sw2", "ack", on_cause=True, with_followers=True),
+        Absence(at("04:21:18"), at("06:13:44"), "alice"),
+        Report(at("04:22:12.1"), "sw2", OK),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), ack_timeout=300),),
+        hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
     )
