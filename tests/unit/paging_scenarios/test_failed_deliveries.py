@@ -3,8 +3,10 @@
 from tests.paging_simulator.scenario import (
     CRITICAL,
     OK,
+    UNKNOWN,
     WARNING,
     Absence,
+    Act,
     Host,
     Outage,
     Override,
@@ -318,4 +320,33 @@ def test_the_step_of_a_report_is_not_attributed_to_another_rule():
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         fallback=("contact:boss", "ops-chat"),
+    )
+
+
+def test_follower_that_reached_the_fallback_through_another_rule_is_not_reported_again():
+    assert_guarantee_holds(
+        Outage(at("07:43:03"), at("11:11:10"), "bob@example.org", True),
+        Outage(at("07:43:03"), at("11:11:10"), "alice-phone", True),
+        Outage(at("07:43:03"), at("11:11:10"), "boss-phone", True),
+        Report(at("08:24:02"), "sw2", CRITICAL),
+        Act(at("08:46:38.827"), "sw2", "ack", on_cause=True),
+        Report(at("08:47:52.5"), "sw2-h0", UNKNOWN),
+        Report(
+            at("08:51:23.5"), "sw2-h0/app2", CRITICAL, key="alert3", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("09:21:15.3"), "sw2-h0/app2", OK, key="alert3", format="pagerduty", labels={"severity": "critical"}),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops",),
+                states=(CRITICAL,),
+                escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",))),
+            ),
+            Rule("rule2", to=("rota:ops",), escalate=(Step(900, ("rota:ops/2",)), Step(600, ("contact:boss",)))),
+        ),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 28800),
+            Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
     )

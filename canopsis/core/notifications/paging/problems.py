@@ -474,7 +474,8 @@ def _build_cover(
     is_for_other_rule = claim is None or entry.at < problem.matched_at
     if is_for_other_rule and (not problem.timeline.is_failing or problem.mute):
         first_step = group.directory.audience(problem.rule.rule.to, problem.owners, group.now)
-        is_counting = entry.destination in first_step.counting
+        reached_fallback = entry.occasion == "fallback" and any(other.counts for other in entry.claims)
+        is_counting = entry.destination in first_step.counting or reached_fallback
     return Cover(page, claim if is_recent else None, is_current, is_severe, is_counting)
 
 
