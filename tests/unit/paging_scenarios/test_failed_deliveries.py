@@ -350,3 +350,43 @@ def test_follower_that_reached_the_fallback_through_another_rule_is_not_reported
             Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
     )
+
+
+def test_chat_room_learns_once_that_nobody_was_reached_although_the_alerts_change():
+    assert_guarantee_holds(
+        Outage(at("14:44:22"), at("18:13:54"), "bob@example.org", False),
+        Report(
+            at("15:43:16.1"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1-1",
+            format="alertmanager",
+            labels={"severity": "critical"},
+            started=at("15:43:16.1"),
+        ),
+        Report(
+            at("15:51:56.7"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1-2",
+            format="alertmanager",
+            labels={"severity": "critical"},
+            started=at("15:51:56.7"),
+        ),
+        Report(
+            at("15:52:49.4"),
+            "sw1-h1/app0",
+            OK,
+            key="alert1-1",
+            format="alertmanager",
+            labels={"severity": "critical"},
+            started=at("15:43:16.1"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 43200),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+    )

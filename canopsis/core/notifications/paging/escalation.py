@@ -168,9 +168,7 @@ class Escalation:
             for name, destination in audience.destinations.items():
                 # A chat room that got the page beside a person must still learn that the person did not.
                 was_bystander = name in own and name not in self.counting and self.goal is not Goal.REPORT
-                if was_bystander and all(
-                    cover.page.entry.occasion != "fallback" for cover in self._list_covers([name])
-                ):
+                if was_bystander and not self._has_paged_as_fallback(name, problems):
                     self._owe(OwedPage(destination, "fallback", audience.people))
                 self._page(destination, audience, problems, step=0, first_occasion="fallback")
             if audience.standing >= (Standing.PERSON if self.must_reach_person else self._standing):
@@ -179,6 +177,11 @@ class Escalation:
                 break
         if self.goal is not Goal.REPORT and self._hours_end is None:
             self._retry_failed([problem for problem in problems if self.find_reach(problem) is not Reach.REACHED])
+
+    def _has_paged_as_fallback(self, name: str, problems: Sequence[Problem]) -> bool:
+        pages = [cover.page for cover in self._list_covers([name])]
+        pages += self._list_pages_about_subject(name, problems)
+        return any(page.entry.occasion == "fallback" for page in pages)
 
     def remind_fallback(self, problems: Sequence[Problem]) -> None:
         """Follow up with those of the fallback who know of problems that only another rule has brought to anybody."""
