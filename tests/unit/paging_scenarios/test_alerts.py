@@ -3172,3 +3172,54 @@ def test_acknowledgement_from_a_page_about_all_alerts_also_stops_a_later_rule():
         rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("alarm:team", "ops-chat"), after=300)),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_chat_room_of_two_teams_learns_of_an_alert_once():
+    assert_guarantee_holds(
+        Report(
+            at("07:30:39.9"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical"},
+            started=at("07:30:39.9"),
+            expires=at("07:35:19.9"),
+        ),
+        Report(
+            at("07:31:25.9"),
+            "sw2-h0/app0",
+            OK,
+            key="alert2",
+            format="prometheus",
+            team="dba",
+            labels={"severity": "critical"},
+            started=at("07:30:39.9"),
+        ),
+        Report(
+            at("07:31:27.5"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "critical"},
+            started=at("07:31:27.5"),
+            expires=at("07:36:07.5"),
+        ),
+        Report(
+            at("07:32:43.5"),
+            "sw2-h0/app0",
+            WARNING,
+            key="alert3",
+            format="prometheus",
+            replica="a",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("07:32:43.5"),
+            expires=at("07:37:23.5"),
+        ),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), after=300),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+    )

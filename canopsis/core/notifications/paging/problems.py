@@ -421,7 +421,8 @@ def _find_mentions(problem: Problem, group: Group) -> Iterator[Cover]:
         claim = find_own_claim(problem, entry.claims, group)
         if claim is None and entry.kind == "page" and entry.at >= timeline.ends_at:
             continue  # It is about a later problem of the same alert.
-        is_timely = claim is not None or entry.at >= problem.needed_at - DUPLICATE_WINDOW
+        is_of_same_rule = claim is not None or any(other.rule == problem.rule_id for other in entry.claims)
+        is_timely = is_of_same_rule or entry.at >= problem.needed_at - DUPLICATE_WINDOW
         is_milder = WEIGHTS[mention.state] < WEIGHTS[problem.alert_state]
         is_less_urgent = 0 < mention.urgency < timeline.latest.urgency
         yield _build_cover(
