@@ -1511,3 +1511,34 @@ def test_alerts_of_one_alarm_keep_their_own_escalation_together():
         rules=(Rule("rule0", to=("rota:ops",), after=120),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
     )
+
+
+def test_flapping_cause_shares_its_reminder_with_a_follower_of_another_team():
+    assert_guarantee_holds(
+        Report(at("11:27:48.2"), "sw1-h1/sql", CRITICAL),
+        Report(at("11:27:50.7"), "sw1", CRITICAL),
+        Report(at("11:27:52"), "sw1", OK),
+        Report(at("11:30:32.5"), "sw1", CRITICAL),
+        Report(at("11:33:15.4"), "sw1", OK),
+        Report(at("11:38:37.9"), "sw1", CRITICAL),
+        Report(at("11:46:44.4"), "sw1", OK),
+        Report(at("11:49:25.1"), "sw1", CRITICAL),
+        Report(at("11:49:28"), "sw1", OK),
+        Report(at("11:52:06.9"), "sw1", CRITICAL),
+        Report(at("11:54:49.8"), "sw1", OK),
+        Report(at("11:57:30.5"), "sw1", CRITICAL),
+        Report(at("11:57:33.3"), "sw1", OK),
+        Report(at("12:00:12.3"), "sw1", CRITICAL),
+        Report(at("12:02:55.4"), "sw1", OK),
+        Report(at("12:05:35.9"), "sw1", CRITICAL),
+        Report(at("12:08:20.4"), "sw1", OK),
+        Report(at("12:10:59.5"), "sw1", CRITICAL),
+        Report(at("12:13:43.5"), "sw1", OK),
+        Report(at("12:16:23.1"), "sw1", CRITICAL),
+        Report(at("12:19:06.5"), "sw1", OK),
+        Report(at("12:21:46.7"), "sw1", CRITICAL),
+        rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),), repeat=1800),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice",), 43200), Rota("dba", ("dave", "erin"), 14400)),
+        flapping=(3, 600),
+    )

@@ -485,8 +485,9 @@ class Escalation:
         # A page that names only some of the problems does not postpone the reminder of the others.
         oldest_at = min(page.entry.at for page in last_pages)
         # The reminder about the followers of a cause that was briefly OK is also that of the cause.
-        in_break = (page.entry for page in last_pages if page.entry.occasion == "reminder" and not page.entry.state)
-        return self._group.has_passed(max(oldest_at, self._last_step_paged_at, *(e.at for e in in_break)) + repeat)
+        reminders = (page.entry for page in self._group.log.pages_to(name) if page.entry.occasion == "reminder")
+        in_break = (entry.at for entry in reminders if entry.history == self.subject and not entry.state)
+        return self._group.has_passed(max(oldest_at, self._last_step_paged_at, *in_break) + repeat)
 
     @cached_property
     def _last_step_paged_at(self) -> float:
