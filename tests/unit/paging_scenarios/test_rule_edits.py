@@ -261,3 +261,38 @@ def test_link_in_the_page_about_a_cause_covers_a_follower_that_has_left_it():
         rules=(Rule("rule0", to=("alarm:team",), after=120, escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_resolution_comes_from_the_rule_that_named_a_person_directly():
+    assert_guarantee_holds(
+        Report(
+            at("17:40:28.1"),
+            "sw1-h2/pod",
+            CRITICAL,
+            key="alert104",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical"},
+            started=at("17:40:28.1"),
+        ),
+        SaveRule(at("17:53:45.7"), Rule("rule2", to=("rota:ops",))),
+        Report(
+            at("18:05:14.8"),
+            "sw1-h2/pod",
+            OK,
+            key="alert104",
+            format="alertmanager",
+            team="net",
+            labels={"severity": "critical"},
+            started=at("17:40:28.1"),
+        ),
+        rules=(
+            Rule("rule0", to=("alarm:team",)),
+            Rule("rule2", to=("contact:alice",), escalate=(Step(600, ("contact:alice", "contact:bob")),)),
+        ),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

@@ -119,7 +119,7 @@ class Updater:
                 is_off_call = last.via_rota and name not in self._find_teams_of_followers(self._problems)
             has_left = is_off_call or last.contact in directory.inactive
             without_rule = tuple(claim for claim in claims if claim.rule not in self._group.rules)
-            claims = (*(on_call[name][1].values() if name in on_call else ()), *without_rule) or claims
+            claims = (*(on_call[name][1].values() if name in on_call else ()), *without_rule) or last.claims or claims
             if not has_left or _uses_any(thread, directory.tracking):
                 destination = Destination(name, name, last.contact, last.via_rota)
                 subscribers[name] = _Subscriber(destination, thread, last, claims)
