@@ -116,7 +116,9 @@ class Updater:
             has_known_rule = any(claim.rule in self._group.rules for claim in claims)
             is_off_call = last.via_rota and has_known_rule and name not in on_call
             if thread[0].occasion == "informed" and not claims:
-                is_off_call = last.via_rota and name not in self._find_teams_of_followers(self._problems)
+                # A later shift must not bring them the resolution of an alarm that ended hours ago.
+                is_on_call = not told_of_end and name in self._find_teams_of_followers(self._problems)
+                is_off_call = last.via_rota and not is_on_call
             has_left = is_off_call or last.contact in directory.inactive
             without_rule = tuple(claim for claim in claims if claim.rule not in self._group.rules)
             claims = (*(on_call[name][1].values() if name in on_call else ()), *without_rule) or last.claims or claims
