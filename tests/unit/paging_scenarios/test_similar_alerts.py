@@ -327,3 +327,33 @@ def test_acknowledgement_from_a_page_for_two_teams_covers_both_after_a_handover(
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave",), 7200)),
         groups_bursts=True,
     )
+
+
+def test_mark_stays_while_another_rule_waits_for_its_summary():
+    assert_guarantee_holds(
+        Report(
+            at("03:50:07.1"),
+            "sw1-h3/pod",
+            CRITICAL,
+            key="alert100",
+            team="web",
+            labels={"severity": "critical", "priority": "P1"},
+        ),
+        Report(at("03:50:50.2"), "sw2-h1/pod", CRITICAL, key="alert102"),
+        rules=(
+            Rule(
+                "rule0",
+                to=("rota:ops", "ops-chat"),
+                after=120,
+                escalate=(Step(300, ("rota:dba",)), Step(600, ("contact:boss",))),
+            ),
+            Rule("rule1", to=("alarm:team",), after=30),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1", team="dba"), Host("sw2-h1", parent="sw2")),
+        rotas=(
+            Rota("ops", ("alice",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400),
+        ),
+        fallback=("noc",),
+        groups_bursts=True,
+    )
