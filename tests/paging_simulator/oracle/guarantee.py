@@ -213,7 +213,8 @@ def find_unpaged_returns(facts: Facts, problem: Problem, *, excused: Periods) ->
     opened_at = [alarm.opened for alarm in facts.observations.alarms.values() if alarm.entity == check.entity]
     for start in problem.failing.starts[1:]:
         failure = between(start, start + STAYED_DOWN + ON_TIME)
-        is_unstable = start in opened_at or not failure - check.flapping
+        is_new_alert = bool(check.key) and start in check.failing.starts
+        is_unstable = start in opened_at or is_new_alert or not failure - check.flapping
         is_due = not failure - ((problem.lasted & problem.hours) - problem.muted - facts.downtime - excused)
         if is_unstable and is_due and not any(message.created in failure for message in check.messages):
             yield start + STAYED_DOWN

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from tests.paging_simulator.runner import simulate
 from tests.paging_simulator.scenario import (
     CRITICAL,
@@ -207,3 +209,23 @@ def test_nobody_gets_a_second_resolution_after_the_end_of_their_own_alert():
             "bob": (Channel("bob@example.org", states=(WARNING,)), Channel("bob-call", states=(CRITICAL, UNKNOWN)))
         },
     )
+
+
+@pytest.mark.parametrize("host_count", [1, 3])
+@pytest.mark.parametrize("seconds_ok", [20, 59])
+def test_an_alert_that_returns_before_its_alarm_is_resolved_is_paged_again_once_it_stays(seconds_ok, host_count):
+    hosts = tuple(Host(f"web{number}", team="web") for number in range(host_count))
+    began, recovered = at("10:00:00"), at("10:02:50")
+    returned = recovered + seconds_ok
+    changes = ((began, CRITICAL, began), (recovered, OK, began), (returned, CRITICAL, returned))
+    reports = (
+        Report(time, f"{host.name}/pod", state, key=host.name, format="alertmanager", started=started)
+        for time, state, started in changes
+        for host in hosts
+    )
+    observations = assert_guarantee_holds(
+        *reports, rules=(Rule("page", to=("rota:ops",)),), hosts=hosts, groups_bursts=True
+    )
+    _, second = (message for message in observations.messages if message.created < at("10:30:00"))
+    assert second.is_page
+    assert second.created == pytest.approx(returned + 300, abs=5)

@@ -467,7 +467,9 @@ class Escalation:
         has_new_alarm = (
             last_page.entry.at < member.history.reopened_at and timeline.began_at < member.history.reopened_at
         )
-        if not has_new_alarm and not (member.phase.is_flapping and problem.cause is None):
+        # An alert with a key is a new one after each recovery, also if its alarm has stayed open meanwhile.
+        is_new_alert = bool(problem.alert_id) and timeline.is_back_from_ok
+        if not (has_new_alarm or is_new_alert or (member.phase.is_flapping and problem.cause is None)):
             return False
         return last_page.entry.at < since and self._group.has_passed(since + RECOVERY_TIME)
 

@@ -92,6 +92,14 @@ class Timeline:
         """When the alert last began or came back from a break."""
         return max(self.renewed_at, self.failures[-1].start) if self.failures else self.renewed_at
 
+    @property
+    def is_back_from_ok(self) -> bool:
+        """Whether the alert had recovered in its last break, and was not only in a milder state."""
+        if len(self.failures) < 2:
+            return False
+        before, last = self.failures[-2:]
+        return any(not span.state and before.end <= span.at <= last.start for span in self.spans)
+
     def was_failing(self, at: float) -> bool:
         return any(failure.start <= at < failure.end for failure in self.failures)
 

@@ -191,7 +191,9 @@ def test_a_team_learns_at_once_that_somebody_has_resolved_its_alert(shared_alarm
 def test_a_short_break_of_one_alert_is_not_reported_as_its_end(shared_alarm):
     site = shared_alarm
     site.fire("orders", 0, team="ann")
-    assert site.wait(2 * MINUTE) + site.fire("orders", team="ann") + site.wait(HOUR) == []
+    assert site.wait(2 * MINUTE) + site.fire("orders", team="ann") + site.wait(4 * MINUTE) == []
+    assert site.wait(HOUR) == ["a reminder > ann@example.org"]
+    assert site.messages[-1][0].occasion == "stayed_down"
 
 
 def test_an_alert_that_returns_after_its_end_pages_again(shared_alarm):
