@@ -1542,3 +1542,24 @@ def test_flapping_cause_shares_its_reminder_with_a_follower_of_another_team():
         rotas=(Rota("ops", ("alice",), 43200), Rota("dba", ("dave", "erin"), 14400)),
         flapping=(3, 600),
     )
+
+
+def test_business_service_that_comes_back_waits_for_its_first_cause():
+    assert_guarantee_holds(
+        GroupingLag(at("17:31:54"), at("17:32:11")),
+        Report(at("17:31:55"), "sw2-h0/sql", CRITICAL),
+        Report(at("17:31:56"), "shop", CRITICAL),
+        Act(at("17:32:00.109"), "sw2-h0/sql", "cancel", on_cause=True),
+        Report(at("17:42:06.3"), "sw2-h0/sql", OK),
+        Report(at("17:42:07.3"), "shop", OK),
+        Report(at("17:45:02.3"), "sw2-h0/sql", CRITICAL),
+        Report(at("17:45:03.3"), "shop", CRITICAL),
+        rules=(Rule("rule1", to=("rota:ops",)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="web"),
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("sw2-h0", parent="sw2", team="net"),
+            Host("shop", team="web"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )

@@ -78,14 +78,12 @@ def find_wait(problem: Problem, group: Group, upcoming: Mapping[EscalationKey, S
 
 def _wait_after_return(problem: Problem, group: Group) -> Verdict | None:
     """An alert that fails again has probably come back together with its cause, or with its similar alerts."""
-    member, failures = problem.member, problem.timeline.failures
-    was_similar = any(phase.similar for phase in member.history.phases)
-    if was_similar and failures:
-        until = failures[-1].start + MIN_SIMILAR_WAIT
-        if not group.has_passed(until):
-            return Verdict("grouping", until=until)
-        return next(_wait_for_grouping(problem, group, since=until), None)
-    return next(_wait_for_grouping(problem, group), None) if member.stays else None
+    since = problem.timeline.returned_at
+    if any(phase.similar for phase in problem.member.history.phases):
+        since += MIN_SIMILAR_WAIT
+        if not group.has_passed(since):
+            return Verdict("grouping", until=since)
+    return next(_wait_for_grouping(problem, group, since=since), None)
 
 
 def has_ended_in_repair(problem: Problem, group: Group) -> bool:
