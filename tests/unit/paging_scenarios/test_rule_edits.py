@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     WARNING,
     Absence,
     Act,
+    Channel,
     DeleteRule,
     Host,
     Outage,
@@ -295,4 +296,35 @@ def test_resolution_comes_from_the_rule_that_named_a_person_directly():
             Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+    )
+
+
+def test_link_from_before_an_edit_does_not_mute_a_cause_that_the_rule_matches_since():
+    assert_guarantee_holds(
+        Report(at("10:51:42.2"), "sw1", CRITICAL),
+        Report(
+            at("10:56:02.5"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("10:56:02.5"),
+        ),
+        SaveRule(at("10:58:49.6"), Rule("rule0", to=("rota:dba",), after=30)),
+        Report(at("11:40:48.8"), "sw1-h0/disk", CRITICAL),
+        Act(at("11:41:18.898"), "sw1-h0/disk", "ack", from_page="alice-sms"),
+        rules=(
+            Rule("rule0", to=("contact:alice",), label="severity:critical"),
+            Rule("rule1", to=("alarm:team",), label="monitor:prod"),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"), Host("sw1-h2", parent="sw1", team="net")),
+        rotas=(Rota("ops", ("alice", "bob"), 7200), Rota("dba", ("dave",), 14400)),
+        ladders={
+            "alice": (
+                Channel("alice-sms", hours=(at("08:00:00"), at("18:00:00"))),
+                Channel("alice-call", after=180, states=(CRITICAL,)),
+            )
+        },
     )

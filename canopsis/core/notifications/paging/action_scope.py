@@ -123,9 +123,11 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     if covers and is_responsible:
         return True
     claim = find_own_claim(problem, page.claims, decision.group)
-    # After an edit of the rule, an alert that has begun since the page may have other recipients.
-    is_unchanged = claim is not None and claim.signature == problem.rule.act.signature
-    return is_unchanged or (claim is not None and (is_responsible or problem.timeline.began_at <= page.at))
+    if claim is None:
+        return False
+    # After an edit of the rule, an alert that it has matched only since the page may have other recipients.
+    was_matched = max(problem.timeline.began_at, problem.matched_at) <= page.at
+    return was_matched or is_responsible or claim.signature == problem.rule.act.signature
 
 
 def keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:
