@@ -1,6 +1,20 @@
 """A cause rule may leave its followers to the cause's own team, but only while that team has been reached."""
 
-from tests.paging_simulator.scenario import CRITICAL, OK, Host, Outage, Report, Rule
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Absence,
+    Act,
+    Channel,
+    DisableUser,
+    Host,
+    Outage,
+    Report,
+    Rota,
+    Rule,
+)
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 SITE = {
@@ -27,3 +41,26 @@ def test_the_team_of_a_follower_is_paged_if_that_of_the_cause_cannot_be_reached(
     outage = Outage(at("09:00:00"), at("11:00:00"), "dave-phone", rejects=True)
     observations = assert_guarantee_holds(outage, *REPORTS, **SITE)
     assert ("web-chat", "db1/sql") in list_pages(observations)
+
+
+def test_informed_person_gets_no_resolution_in_their_next_shift():
+    assert_guarantee_holds(
+        Report(at("11:41:23.6"), "sw2-h0/sql", CRITICAL),
+        Report(at("11:41:44.3"), "sw1-h2/http", CRITICAL),
+        DisableUser(at("11:42:46.8"), "bob"),
+        Act(at("11:45:30.537"), "sw2-h0/sql", "ack", on_cause=True, with_followers=True),
+        Outage(at("11:57:56"), at("14:31:37"), "noc", False),
+        Outage(at("11:57:56"), at("14:31:37"), "web-chat", True),
+        Report(at("12:10:27.5"), "sw2-h0/sql", OK),
+        Report(at("12:12:17.3"), "sw1-h2/http", OK),
+        Absence(at("16:37:22"), at("19:06:20"), "dave"),
+        rules=(Rule("rule1", to=("alarm:team",), ack_timeout=1200),),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"), Host("sw2-h0", parent="sw2", team="web")),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 14400), Rota("dba", ("dave",), 43200)),
+        fallback=("noc",),
+        database="sw2-h0/sql",
+        page_followers=False,
+        ladders={
+            "carol": (Channel("carol-phone", states=(WARNING,)), Channel("carol-call", states=(CRITICAL, UNKNOWN)))
+        },
+    )

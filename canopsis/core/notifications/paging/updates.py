@@ -110,14 +110,14 @@ class Updater:
         closed_at = self._history.closed_at or NEVER
         resolved_at = max((entry.at for entry in ends if entry.at < closed_at), default=0.0)
         on_call = self._find_on_call(claim for entry in entries if entry.at > resolved_at for claim in entry.claims)
-        told_of_end = {entry.destination for entry in ends if entry.at >= closed_at}
+        # Whoever comes on call after the resolution has been sent needs none.
+        was_resolved = any(entry.at >= closed_at for entry in ends)
         for name, thread in threads:
             last, claims = thread[-1], _newest_claims(thread)
             has_known_rule = any(claim.rule in self._group.rules for claim in claims)
             is_off_call = last.via_rota and has_known_rule and name not in on_call
             if thread[0].occasion == "informed" and not claims:
-                # A later shift must not bring them the resolution of an alarm that ended hours ago.
-                is_on_call = not told_of_end and name in self._find_teams_of_followers(self._problems)
+                is_on_call = not was_resolved and name in self._find_teams_of_followers(self._problems)
                 is_off_call = last.via_rota and not is_on_call
             has_left = is_off_call or last.contact in directory.inactive
             without_rule = tuple(claim for claim in claims if claim.rule not in self._group.rules)
@@ -128,10 +128,10 @@ class Updater:
         last_entries = {(claim.rule, claim.owners): entry for entry in entries for claim in entry.claims}
         finished = {escalation for escalation, entry in last_entries.items() if entry.occasion == "alerts_ended"}
         last_sent = {entry.destination: entry for entry in entries}
-        told_of_end.update(name for name, entry in last_sent.items() if entry.occasion == "alerts_ended")
+        told_of_end = {name for name, entry in last_sent.items() if entry.occasion == "alerts_ended"}
         for name, (destination, by_rule) in on_call.items():
             # An update would open an incident in a pager that has not been paged.
-            is_informed = name in self._paged or name in told_of_end
+            is_informed = was_resolved or name in self._paged or name in told_of_end
             running = (claim for claim in by_rule.values() if (claim.rule, claim.owners) not in finished)
             is_concerned = destination.via_rota and any(map(self._is_own, running))
             if is_concerned and name not in directory.tracking and not is_informed:
