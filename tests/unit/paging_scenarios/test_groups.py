@@ -1563,3 +1563,66 @@ def test_business_service_that_comes_back_waits_for_its_first_cause():
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
     )
+
+
+def test_new_shift_gets_one_page_for_a_cause_and_an_older_follower():
+    assert_guarantee_holds(
+        Report(at("14:33:16.4"), "sw1-h1", CRITICAL),
+        Report(at("14:35:02.3"), "sw1", CRITICAL),
+        Override(at("14:35:07"), at("15:24:50"), "ops", "boss"),
+        rules=(Rule("rule2", to=("rota:ops", "ops-chat")),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )
+
+
+def test_end_of_a_window_pages_once_for_a_cause_and_an_older_follower():
+    assert_guarantee_holds(
+        Report(
+            at("14:29:20.8"),
+            "sw1-h3/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="a",
+            labels={"severity": "warning"},
+            started=at("14:29:20.8"),
+            expires=at("14:34:00.8"),
+        ),
+        Report(
+            at("14:30:07.2"),
+            "sw1-h3/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "warning"},
+            started=at("14:30:07.2"),
+            expires=at("14:34:47.2"),
+        ),
+        Report(
+            at("14:30:30.8"),
+            "sw1-h3/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="a",
+            labels={"severity": "warning"},
+            started=at("14:29:20.8"),
+            expires=at("14:35:10.8"),
+        ),
+        Report(at("14:32:19.5"), "sw1-h3", CRITICAL),
+        Window(at("14:33:52"), at("14:38:52"), host="sw1-h3"),
+        Report(
+            at("14:34:47.2"),
+            "sw1-h3/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "warning"},
+            started=at("14:30:07.2"),
+            expires=at("14:39:27.2"),
+        ),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(Host("sw1-h3", parent="sw1", team="net"),),
+    )

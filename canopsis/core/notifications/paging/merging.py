@@ -1,6 +1,6 @@
 """Merges what the escalations owe into one page for each subject and destination."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 
 from msgspec import structs
@@ -43,6 +43,8 @@ def merge_pages(escalations: Sequence[Escalation], group: Group) -> Iterator[Out
 
     continued: dict[Page, tuple[Escalation, OwedPage, list[Escalation]]] = {}
     for (subject, name), its_debts in debts.items():
+        if all(_is_counted_with_cause(debt, debts) for debt in its_debts):
+            continue
         # A page names all that its destination is responsible for, so that the other escalations need none soon after.
         others = [other for other in escalations if other.subject == subject and name in other.responsible]
         new = [(escalation, owed) for escalation, owed in its_debts if owed.continues is None]
@@ -63,6 +65,19 @@ def merge_pages(escalations: Sequence[Escalation], group: Group) -> Iterator[Out
             message.entry, page_id=first.page_id, ladder_at=first.ladder_at, happened=first.happened
         )
         yield from message.copy_to(owed.channels)
+
+
+def _is_counted_with_cause(debt: tuple[Escalation, OwedPage], debts: Mapping[tuple[str, str], Debts]) -> bool:
+    """Whether a first page is for followers with their own escalation, whose cause pages the same destination now."""
+    escalation, owed = debt
+    if escalation.goal is not Goal.RESPONSE or owed.occasion not in ("problem", "handover"):
+        return False
+
+    def is_paging(cause: Member | None) -> bool:
+        of_cause = debts.get((cause.history.id, owed.destination.name), ()) if cause else ()
+        return any(other.goal is not Goal.REPORT and page.continues is None for other, page in of_cause)
+
+    return bool(owed.new) and all(is_paging(problem.listed_under) for problem in owed.new)
 
 
 def _build_new_page(debts: Debts, others: Sequence[Escalation], group: Group) -> Iterable[OutgoingMessage]:

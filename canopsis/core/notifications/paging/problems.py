@@ -65,6 +65,7 @@ class Problem:
         stay: Its stay under the cause that it has now, or had when it ended.
         cause: The alarm that its pages are about, if that is not its own.
         former_cause: The cause that it has outlasted.
+        listed_under: The cause that the alarm list shows for it, if it keeps its own escalation.
         due_at: When its failures add up to the rule's ``after``.
         ready_at: The same, or when its last mute ends or the rule's hours begin, if that is later.
         needed_at: Whoever has had a page about it since then needs no other. That is ``ready_at``, unless an edit has
@@ -87,6 +88,7 @@ class Problem:
     stay: Stay | None = None
     cause: Member | None = None
     former_cause: Member | None = None
+    listed_under: Member | None = None
     due_at: float = NEVER
     ready_at: float = NEVER
     needed_at: float = NEVER
@@ -185,6 +187,9 @@ def find_problems(member: Member, group: Group) -> Iterator[Problem]:
             *_find_mentions(problem, group),
             *(c for stay in stays for c in _find_about(problem, stay, group)),
         ]
+        if member.stays and member.phase.cause and _keeps_own_escalation(problem, member.stays[-1], group):
+            problem.listed_under = member.stays[-1].cause
+            problem.covers += _find_counting_pages(problem, member.stays[-1], group)
         yield problem
 
 
@@ -457,6 +462,22 @@ def _find_about(problem: Problem, stay: Stay, group: Group) -> Iterator[Cover]:
         is_timely &= entry.at >= problem.renewed_at - COVERS_JOINERS_FOR
         is_severe = WEIGHTS[entry.group_state] >= WEIGHTS[problem.alert_state]
         yield _build_cover(problem, page, claim, group, is_timely=is_timely, is_severe=is_severe)
+
+
+def _find_counting_pages(problem: Problem, stay: Stay, group: Group) -> list[Cover]:
+    """Return the pages about a cause to those who have none about a follower that keeps its own escalation.
+
+    They count it among the related alarms, so it needs no first page of its own.
+    """
+    informed = {cover.page.entry.destination for cover in problem.covers if cover.is_current}
+    since = max(stay.start, problem.renewed_at, problem.needed_at - DUPLICATE_WINDOW)
+    pages = (page for page in group.log.pages_about(stay.cause.history.id) if since <= page.entry.at)
+    weight = WEIGHTS[problem.alert_state]
+    return [
+        _build_cover(problem, page, None, group, is_timely=True, is_severe=WEIGHTS[page.entry.group_state] >= weight)
+        for page in pages
+        if page.entry.destination not in informed
+    ]
 
 
 def _build_cover(
