@@ -357,3 +357,52 @@ def test_mark_stays_while_another_rule_waits_for_its_summary():
         fallback=("noc",),
         groups_bursts=True,
     )
+
+
+def test_summary_begins_with_an_own_alert_and_not_one_known_as_the_fallback():
+    assert_guarantee_holds(
+        Outage(at("17:58:22"), at("20:57:53"), "web-chat", True),
+        Report(
+            at("17:58:23.3"),
+            "sw1-h1/pod",
+            CRITICAL,
+            key="alert101",
+            format="alertmanager",
+            team="web",
+            labels={"severity": "critical"},
+            started=at("17:58:23.3"),
+        ),
+        SaveRule(at("17:58:29.1"), Rule("rule0", to=("alarm:team",))),
+        Report(
+            at("17:58:37.2"),
+            "sw2-h0/pod",
+            WARNING,
+            key="alert100",
+            format="alertmanager",
+            replica="b",
+            team="web",
+            labels={"severity": "warning"},
+            started=at("17:58:37.2"),
+        ),
+        Report(
+            at("18:13:04.6"),
+            "sw2-h1/pod",
+            CRITICAL,
+            key="alert102",
+            format="alertmanager",
+            replica="a",
+            labels={"severity": "critical"},
+            started=at("18:13:04.6"),
+        ),
+        rules=(),
+        hosts=(
+            Host("sw1-h1", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+            Host("sw2-h1", parent="sw2", team="dba"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob"), 7200),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        groups_bursts=True,
+    )

@@ -76,7 +76,8 @@ class Escalation:
     Attributes:
         owed: What is owed now, by destination.
         responsible: The destinations of the steps so far, and of the fallback if it is needed.
-        counting: Those of them whose deliveries count. A chat room beside a person does not.
+        fallback: Those of them that only the fallback names.
+        counting: Those of ``responsible`` whose deliveries count. A chat room beside a person does not.
         obstacles: Why responsible people have not been reached.
         names_people: Whether one of the steps so far names people or pagers.
     """
@@ -87,6 +88,7 @@ class Escalation:
         self.rule, self.rule_id, self.request = first.rule.act, first.rule_id, first.request
         self.owed: dict[str, OwedPage] = {}
         self.responsible: dict[str, Destination] = {}
+        self.fallback: set[str] = set()
         self.counting: set[str] = set()
         self.obstacles: list[Verdict] = []
         self.names_people = False
@@ -339,6 +341,8 @@ class Escalation:
             self._note_obstacles([Verdict("unknown", destination.label)])
             return
         # A destination that any step names directly stays subscribed after its shift.
+        if name not in self.responsible and first_occasion == "fallback":
+            self.fallback.add(name)
         if name not in self.responsible or not destination.via_rota:
             self.responsible[name] = destination
         self._note_delivery(name, label=name)

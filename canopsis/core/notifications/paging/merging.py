@@ -150,6 +150,9 @@ class _PageBuilder:
             named = (each for each in others if each.goal is Goal.RESPONSE and each.request is None)
             self._claiming = list(dict.fromkeys([*self._claiming, *named]))
         self._is_past = not self._active
+        own = (each for each in everything if self._destination.name not in each.fallback)
+        self._own_alarms = {problem.cause or problem.member for each in own for problem in each.problems}
+        """The alarms that the destination is paged for by their rules, and not only as the fallback."""
         self.about = self._choose_alarm()
 
     def build(self) -> OutgoingMessage:
@@ -190,6 +193,8 @@ class _PageBuilder:
             # Of the alarms that have outlasted a cause, it is about those that the destination does not know of.
             heads = {problem.cause or problem.member for problem in new}
             problems = [problem for problem in problems if (problem.cause or problem.member) in heads] or problems
+        if self._owed.occasion != "fallback":
+            problems = [p for p in problems if p in new or (p.cause or p.member) in self._own_alarms] or problems
         cause = next((problem.cause for problem in problems if problem.cause), None)
         # A cause that still fails must not be reported as past.
         if cause is not None and not (self._is_past and cause.phase.is_failing and not self._reports(cause)):
@@ -256,6 +261,8 @@ class _PageBuilder:
 
     def _build_context(self, thread: Sequence[LogEntry]) -> MessageContext:
         escalation, occasion = self._escalation, self._owed.occasion
+        if self._own_alarms and self.about not in self._own_alarms and occasion != "escalation":
+            occasion = "fallback"  # Somebody else's alarm comes before their own, so the page must say why.
         context = MessageContext(
             occasion=occasion,
             contact=self._destination.contact,
