@@ -88,7 +88,8 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
             Target(alarm.id, list_alert_ids(alarm, member), with_cause, is_paged_for_all=True)
             for alarm in member.alarms
         ]
-    return targets
+    # The cause's mute covers the alerts of its followers. A mark on a single alert would outlast the group.
+    return [target for target in targets if target.alert_ids is None or not target.with_cause]
 
 
 def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: Collection[str]) -> list[str]:
