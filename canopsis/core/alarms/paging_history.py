@@ -22,7 +22,8 @@ class Mute(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc=
         at: When the person acted, or when the window began.
         scope: ``shared`` if it was set on several alerts at once, ``with_cause`` if on a cause and its followers, and
             ``silence`` for a window that mutes only what its matchers select.
-        selects_alerts: Whether a window selects by what can differ between the alerts of an alarm, such as labels.
+        selects_alerts: Whether it is for some alerts, and covers their alarm only while no other fires. Examples are a
+            window that selects by labels, and a source's acknowledgement of its own alert.
     """
 
     reason: str

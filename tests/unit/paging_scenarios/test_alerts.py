@@ -3223,3 +3223,41 @@ def test_chat_room_of_two_teams_learns_of_an_alert_once():
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
     )
+
+
+def test_acknowledgement_by_a_source_does_not_reset_the_steps_of_an_alert_in_a_break():
+    assert_guarantee_holds(
+        Report(
+            at("04:19:41.4"), "sw2-h0/app0", CRITICAL, key="alert2", format="pagerduty", labels={"severity": "error"}
+        ),
+        Report(
+            at("04:20:33"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("04:24:22.9"),
+            "sw2-h0/app0",
+            OK,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        SourceAck(at("04:25:49.231"), "sw2-h0/app0", "alert2", "pagerduty"),
+        Report(
+            at("04:29:12.8"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert1",
+            format="opsgenie",
+            team="web",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        rules=(Rule("rule1", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+    )

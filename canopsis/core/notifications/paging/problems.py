@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.alarms.paging_history import NEVER, Happening, Mute
 from canopsis.core.notifications.paging.group import Group, Member, Stay
@@ -297,14 +296,12 @@ def _list_own_mutes(problem: Problem) -> Iterator[MutePeriod]:
         if not (timeline.began_at < period.end and period.start < timeline.ends_at):
             continue
         times = [period.start] if period.end == NEVER else [period.start, period.end - 0.001]
-        if mute.reason == "maintenance" and not mute.selects_alerts:
-            is_in_break = not all(map(timeline.was_failing, times))
-        elif mute.reason in OPERATOR_MARKS.values():
-            # The alarm shows another alert's mark again in each break, but this alert's first return has ended it.
-            has_returned = any(mute.at < failure.start <= period.start for failure in timeline.failures)
-            is_in_break = timeline.began_at <= mute.at and not timeline.was_failing(mute.at) and not has_returned
-        else:
+        if mute.selects_alerts or mute.reason == "pending":
             is_in_break = False
+        elif mute.reason == "maintenance":
+            is_in_break = not all(map(timeline.was_failing, times))
+        else:
+            is_in_break = timeline.began_at <= mute.at and not timeline.was_failing(mute.at)
         if is_in_break or not all(member.find_change(at)[0] for at in times):
             yield period
 

@@ -24,7 +24,7 @@ from canopsis.core.alarms.paging_history import (
     Phase,
     Route,
 )
-from canopsis.core.event_types.alerts import AlertsEnd
+from canopsis.core.event_types.alerts import OWN_ALERT_ONLY, AlertAction, AlertsEnd
 from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.page import CHANGE_SCOPE, PAGE_SOURCE, Escalate, PageSomebody
@@ -143,7 +143,7 @@ class Recorder:
         words = happened(published)
         snapshot = snapshot_alert(alarm) if self._reads_change else published
         alerts = self._record_alerts(history, event, change, snapshot, words=words, windows=windows, now=now)
-        phases = _record_phase(history.phases, alarm, windows, now)
+        phases = _record_phase(history.phases, alarm, windows, now, event)
         happening = self._find_happening(event, alarm, published, words=words, rev=history.rev + 1, now=now)
         if history is old and alerts is old.alerts and phases is old.phases and happening is None and alarm.open:
             return None
@@ -462,14 +462,19 @@ def _start_mute(window: Maintenance, windows: Windows, now: float) -> Mute:
     return Mute("maintenance", at=at, window=window.window, selects_alerts=selects_alerts)
 
 
-def _record_phase(phases: tuple[Phase, ...], alarm: Alarm, windows: Windows, now: float) -> tuple[Phase, ...]:
+def _record_phase(
+    phases: tuple[Phase, ...], alarm: Alarm, windows: Windows, now: float, event: Event | None = None
+) -> tuple[Phase, ...]:
     last = phases[-1] if phases else None
     mutes = _list_holds(alarm.maintenance, alarm.pending_until, windows, last.mutes if last else (), now)
     if alarm.ack or alarm.snooze or alarm.cancel:
         ends = {"ack": alarm.ack_expires, "snooze": alarm.snooze.until if alarm.snooze else None}
         for kind, reason in OPERATOR_MARKS.items():
             if (mark := getattr(alarm, kind)) is not None:
-                mutes += (Mute(reason, mark.author, mark.t, ends.get(kind) or NEVER, _scope_of(alarm, kind, "own")),)
+                mute = Mute(reason, mark.author, mark.t, ends.get(kind) or NEVER, _scope_of(alarm, kind, "own"))
+                same = (other for other in (last.mutes if last else ()) if (other.reason, other.at) == (reason, mark.t))
+                selects_alerts = next((other.selects_alerts for other in same), not _is_on_whole_alarm(event))
+                mutes += (structs.replace(mute, selects_alerts=selects_alerts),)
     cause_id = alarm.cause_id
     phase = Phase(
         now,
@@ -486,6 +491,13 @@ def _record_phase(phases: tuple[Phase, ...], alarm: Alarm, windows: Windows, now
     if last is not None and structs.replace(last, at=now) == phase:
         return phases
     return (*phases[1 - MAX_PHASES :], phase)
+
+
+def _is_on_whole_alarm(event: Event | None) -> bool:
+    """After any other event, a new mark of the alarm only shows that each of its firing alerts has one."""
+    if isinstance(event, AlertAction) and (event.alert_fingerprint or event.extra.get(OWN_ALERT_ONLY)):
+        return False
+    return isinstance(event, Action) and not isinstance(event, Resolve | AlertsEnd)
 
 
 def _append_happening(happenings: tuple[Happening, ...], new: Happening) -> tuple[Happening, ...]:
