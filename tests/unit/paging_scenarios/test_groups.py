@@ -1626,3 +1626,17 @@ def test_end_of_a_window_pages_once_for_a_cause_and_an_older_follower():
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="net"),),
     )
+
+
+def test_reminder_is_on_time_when_two_escalations_come_together_under_a_cause():
+    assert_guarantee_holds(
+        Window(at("09:51:17"), at("10:15:01"), matchers={"instance": "sw1-h2", "alertname": "sw1-h2"}),
+        Report(at("09:52:16.9"), "sw1-h2", CRITICAL),
+        Report(at("09:52:23.7"), "sw1-h2/http", CRITICAL),
+        Report(at("09:52:33.6"), "sw1-h2/queue", CRITICAL),
+        Repair(at("09:52:33.6"), "sw1-h2/queue", at("09:55:33.6"), "runner_dies", at("10:02:33.6")),
+        Act(at("10:00:10.303"), "sw1-h2", "ack", on_cause=True, with_followers=True),
+        Report(at("10:19:17.7"), "sw1-h2", OK),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), repeat=1800),),
+        hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )

@@ -4,7 +4,7 @@ An escalation does not react to events. It compares who should know of the probl
 them, and owes one to those who are missing. Handovers, overrides, edits and restarts thus need no special handling.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum, auto
 from functools import cached_property
@@ -460,7 +460,7 @@ class Escalation:
         last_pages = {problem: its[-1].page for problem, its in covers.items()}
         if any(self._has_stayed_down(problem, page) for problem, page in last_pages.items()):
             return "stayed_down"
-        return "reminder" if self._hours_end is None and self._is_reminder_due(name, last_pages.values()) else None
+        return "reminder" if self._hours_end is None and self._is_reminder_due(name, last_pages) else None
 
     def _has_stayed_down(self, problem: Problem, last_page: Page) -> bool:
         """Whether an alert that kept recovering since its last page has now failed for five minutes without a break."""
@@ -477,7 +477,7 @@ class Escalation:
             return False
         return last_page.entry.at < since and self._group.has_passed(since + RECOVERY_TIME)
 
-    def _is_reminder_due(self, name: str, last_pages: Collection[Page]) -> bool:
+    def _is_reminder_due(self, name: str, last_pages: Mapping[Problem, Page]) -> bool:
         repeat = self.rule.repeat
         if self._state == _CRITICAL and self.rule.reminds_by_default and self.directory.applies_defaults:
             # A ticket is still open, and should not get a comment every hour unless the rule asks for that.
@@ -486,20 +486,14 @@ class Escalation:
         if repeat is None:
             return False
         # A reminder would only queue up behind a page that is still being retried.
-        if max(last_pages, key=lambda page: page.entry.at).is_pending:
+        if max(last_pages.values(), key=lambda page: page.entry.at).is_pending:
             return False
         # A page that names only some of the problems does not postpone the reminder of the others.
-        oldest_at = min(page.entry.at for page in last_pages)
+        oldest_at = min(max(page.entry.at, _find_last_step_time(problem)) for problem, page in last_pages.items())
         # The reminder about the followers of a cause that was briefly OK is also that of the cause.
         reminders = (page.entry for page in self._group.log.pages_to(name) if page.entry.occasion == "reminder")
         in_break = (entry.at for entry in reminders if entry.history == self.subject and not entry.state)
-        return self._group.has_passed(max(oldest_at, self._last_step_paged_at, *in_break) + repeat)
-
-    @cached_property
-    def _last_step_paged_at(self) -> float:
-        """Reminders count from the last step that paged somebody, so that everybody gets them together."""
-        entries = (cover.page.entry for problem in self.problems for cover in problem.covers if cover.claim)
-        return max((entry.at for entry in entries if entry.occasion == "escalation" and entry.destination), default=0.0)
+        return self._group.has_passed(max([oldest_at, *in_break]) + repeat)
 
     def _climb_ladder(self, destination: Destination, audience: Audience) -> None:
         covers = self._list_covers([destination.name])
@@ -582,3 +576,9 @@ def is_report_of(problem: Problem, cover: Cover) -> bool:
 
 def _find_step(cover: Cover) -> int:
     return 0 if cover.claim is None else cover.claim.step
+
+
+def _find_last_step_time(problem: Problem) -> float:
+    """Reminders count from the last step that paged somebody, so that everybody gets them together."""
+    entries = (cover.page.entry for cover in problem.covers if cover.claim)
+    return max((entry.at for entry in entries if entry.occasion == "escalation" and entry.destination), default=0.0)
