@@ -114,7 +114,7 @@ def add_action(facts: Facts, problems: list[Problem], action: Action, covered: d
         is_listed = action.at in check.listed_under.get(cause.entity, ())
         if not is_listed or action.at not in facts.may_be_cause(cause, check):
             continue
-        mute = find_mute(facts, problems, action, check)
+        mute = end_with_removal(facts, find_mute(facts, problems, action, check), check)
         certain = mute.certain & of_cause.certain & check.causes[cause.entity] & cause.failing
         certain &= between(*check.causes[cause.entity].span_at(action.at) or (0, 0))
         certain |= find_quiet_time(check, certain) & between(action.at, min(mute.ends, default=inf))
@@ -122,6 +122,18 @@ def add_action(facts: Facts, problems: list[Problem], action: Action, covered: d
             certain = NEVER
         mute = end_with_group(mute, check)
         check.add_mute(mute._replace(certain=certain, ends=mute.ends + of_cause.ends, is_inherited=True))
+
+
+def end_with_removal(facts: Facts, mute: Mute, follower: Check) -> Mute:
+    """Whoever removes a follower's acknowledgement wants it to page again."""
+    action = mute.action
+    own = [other for other in facts.observations.actions if other.entity == follower.entity]
+    at = next_after((other.at for other in own if other.action == f"{action.action}remove"), action.at)
+    until = between(0, at)
+    # If it had an acknowledgement of its own, that of its cause may go on.
+    has_own = any(other.action == "ack" and not other.with_cause for other in own) or facts.observations.page_actions
+    periods = mute.periods if has_own else mute.periods & until
+    return mute._replace(periods=periods, certain=mute.certain & until, ends=(*mute.ends, at)) if at < inf else mute
 
 
 def list_departures(check: Check) -> list[float]:

@@ -3,10 +3,13 @@
 from tests.paging_simulator.scenario import (
     CRITICAL,
     OK,
+    UNKNOWN,
     WARNING,
+    Absence,
     Act,
     DeleteRule,
     Host,
+    Outage,
     PageByHand,
     Report,
     Restart,
@@ -307,4 +310,39 @@ def test_a_crash_loop_escalates_beside_an_alert_that_its_source_has_acknowledged
         ),
         rules=(Rule("rule0", to=("ops-chat",), after=120, escalate=(Step(300, ("rota:ops",)),)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+    )
+
+
+def test_follower_pages_again_when_its_acknowledgement_with_the_cause_is_removed():
+    assert_guarantee_holds(
+        Report(at("15:56:29.2"), "sw1-h1", UNKNOWN),
+        Outage(at("16:02:56"), at("16:20:06"), "carol@example.org", True),
+        Outage(at("16:02:56"), at("16:20:06"), "carol-phone", False),
+        Report(
+            at("16:14:10.5"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert7",
+            format="alertmanager",
+            replica="a",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P3"},
+            started=at("16:07:09.5"),
+        ),
+        Report(
+            at("16:18:00.7"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert3",
+            format="alertmanager",
+            team="dba",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("16:10:59.7"),
+        ),
+        Act(at("16:33:14.498"), "sw1-h1/app0", "ack", from_page="boss-phone"),
+        Act(at("16:36:41.562"), "sw1-h1/app0", "ackremove"),
+        Absence(at("16:46:59"), at("19:14:29"), "carol", replacement="alice"),
+        rules=(Rule("rule0", to=("rota:ops",), label="monitor:prod"),),
+        hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 28800)),
+        fallback=("contact:boss",),
     )

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import NamedTuple
 
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
@@ -324,11 +325,22 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
             period = MutePeriod(max(start, stay.start), min(end, stay.end), mute)
         elif max(stay.start, timeline.began_at) <= mute.at <= min(stay.left_at, timeline.break_at):
             inherited = Mute(mute.reason, mute.author, mute.at, mute.until, "with_cause")
-            period = MutePeriod(start, min(end, stay.end, timeline.find_mute_end(mute)), inherited)
+            ends = (end, stay.end, timeline.find_mute_end(mute), _find_removal(timeline, stay, mute))
+            period = MutePeriod(start, min(ends), inherited)
         else:
             continue
         if max(period.start, timeline.began_at) < period.end and period.start < timeline.ends_at:
             yield period
+
+
+def _find_removal(timeline: Timeline, stay: Stay, mute: Mute) -> float:
+    """Return when somebody removed, from a follower alone, the acknowledgement that it got with its cause."""
+    for before, span in pairwise(timeline.spans) if mute.reason == "acknowledged" else ():
+        had_ack = any(other.reason == mute.reason and other.scope == "with_cause" for other in before.mutes)
+        has_ack = any(other.reason == mute.reason for other in span.mutes)
+        if had_ack and not has_ack and span.state and mute.at < span.at < stay.left_at:
+            return span.at
+    return NEVER
 
 
 def _find_ready_time(problem: Problem, group: Group) -> None:
