@@ -286,7 +286,10 @@ def find_escalated_alerts(
         is_unchanged = (
             not since_page - (problem.lasted - alert.muted) and alert.next_worsening(page.created) > pressed.at
         )
+        # The page about a cause was not sent by the escalation that a follower has kept.
+        may_be_separate = alert.entity not in page.entities and was_paged_alone(facts, alert, page.created)
         is_certain = alert in named and problem.rule.id == page.rule and is_first_step and is_unchanged
+        is_certain &= not may_be_separate
         covered[alert] = covered.get(alert, False) or is_certain
         # An alert with two teams is still one alert.
         for twin in facts.alerts[alert.entity]:

@@ -1640,3 +1640,19 @@ def test_reminder_is_on_time_when_two_escalations_come_together_under_a_cause():
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), repeat=1800),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
     )
+
+
+def test_link_in_the_page_about_a_cause_leaves_an_older_follower_its_escalation():
+    assert_guarantee_holds(
+        Report(at("11:26:24.8"), "sw1-h0/app0", CRITICAL, key="alert1"),
+        Act(at("11:26:25.928"), "sw1-h0/app0", "snooze", on_cause=True, duration=120),
+        Report(at("11:30:21.7"), "sw1", CRITICAL),
+        Report(at("11:30:22.6"), "sw1-h0/disk", UNKNOWN),
+        Act(at("11:32:30.898"), "sw1-h0/app0", "ack", from_page="dave-phone"),
+        rules=(Rule("rule0", to=("rota:dba",), team="dba", escalate=(Step(300, ("rota:dba/2",)),)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 7200),
+            Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )
