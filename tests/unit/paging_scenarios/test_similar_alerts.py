@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     WARNING,
     Absence,
     Act,
+    Channel,
     Host,
     Outage,
     Override,
@@ -405,4 +406,23 @@ def test_summary_begins_with_an_own_alert_and_not_one_known_as_the_fallback():
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         groups_bursts=True,
+    )
+
+
+def test_wait_for_a_summary_does_not_delay_the_step_after_an_acknowledged_handover():
+    assert_guarantee_holds(
+        Report(at("07:53:55.7"), "sw2-h0/pod", CRITICAL),
+        Act(at("07:54:52.908"), "sw2-h0/pod", "ack", on_cause=True),
+        Report(at("07:55:15.2"), "sw1-h1/pod", CRITICAL),
+        Absence(at("07:57:36"), at("10:22:08"), "bob"),
+        Act(at("07:57:42.709"), "sw2-h0/pod", "ackremove", on_cause=True),
+        Act(at("08:02:21.298"), "sw1-h1/pod", "ack", from_page="carol-sms"),
+        rules=(Rule("rule2", to=("rota:ops",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"), Host("sw2-h0", parent="sw2", team="net")),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400),
+            Rota("dba", ("dave",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        groups_bursts=True,
+        ladders={"carol": (Channel("carol-sms", after=60), Channel("carol-call", after=240))},
     )

@@ -270,8 +270,10 @@ class Escalation:
             if problem.member.stays or cover.page.entry.at >= problem.restarted_at
         )
         paged = {cover.page.entry.destination for cover in covers if cover.page.entry.at <= self._ready_at}
-        for cause in {stay.cause for problem in self.problems for stay in problem.stays}:
-            entries = self._group.log.entries_about(cause.history.id)
+        # Whoever took over an acknowledged alarm knows of it without a page.
+        causes = {stay.cause for problem in self.problems for stay in problem.stays}
+        for member in causes.union(problem.member for problem in self.problems):
+            entries = self._group.log.entries_about(member.history.id)
             paged.update(e.destination for e in entries if e.occasion == "handover" and e.at <= self._ready_at)
         return paged.issuperset(self.directory.audience(self.rule.rule.to, self.owners, self._ready_at).destinations)
 
