@@ -413,3 +413,24 @@ def test_wait_after_a_recovery_does_not_delay_the_step_after_an_acknowledged_han
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
     )
+
+
+def test_new_alert_of_an_older_follower_shares_its_reminders():
+    assert_guarantee_holds(
+        Report(at("17:19:19"), "sw2-h0/app0", CRITICAL, key="alert1", format="pagerduty", labels={"severity": "error"}),
+        Report(at("17:20:19.5"), "sw2-h0", CRITICAL),
+        Report(
+            at("17:20:28.3"),
+            "sw2-h0/app0",
+            CRITICAL,
+            key="alert6",
+            format="alertmanager",
+            team="web",
+            labels={"severity": "critical"},
+            started=at("17:20:28.3"),
+        ),
+        Act(at("17:35:15.198"), "sw2-h0/app0", "ack", from_page="ops-chat"),
+        Report(at("17:43:04"), "sw2-h0", OK),
+        rules=(Rule("rule0", to=("ops-chat",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+    )

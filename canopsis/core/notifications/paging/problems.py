@@ -240,17 +240,21 @@ def _end_at_recovery(stay: Stay, problem: Problem) -> Stay:
 
 
 def _keeps_own_escalation(problem: Problem, stay: Stay, group: Group) -> bool:
-    """Whether a problem was paged, and had begun well before its cause. People then see it as a separate one."""
-    began_at = problem.timeline.began_at
-    pages = group.log.pages_mentioning(problem.member.alarm.entity_id)
-    entries = (page.entry for page in pages if began_at <= page.entry.at < stay.start)
-    if not any(find_own_claim(problem, entry.claims, group) for entry in entries):
+    """Whether an alarm was paged, and had begun well before its cause. People then see it as a separate one.
+
+    The answer is the same for all its alerts that share an escalation.
+    """
+    member, timeline = problem.member, problem.timeline
+    pages = (page.entry for page in group.log.pages_mentioning(member.alarm.entity_id) if page.entry.at < stay.start)
+    paged_at = max((entry.at for entry in pages if find_own_claim(problem, entry.claims, group)), default=None)
+    if paged_at is None:
         return False
-    # The alerts of one alarm stay together. An alarm that has recovered and failed again with its cause follows that.
-    same_rule = (other for other in problem.member.alarm.timelines if other.rule == problem.timeline.rule)
-    first_began_at = min(other.began_at for other in same_rule if began_at <= other.ends_at)
-    failing_since = max(first_began_at, problem.member.find_last_failure(stay.start))
-    return failing_since < stay.cause.find_last_failure(stay.start) - max(INDEPENDENT_LEAD, problem.rule.act.after)
+    same_rule = (other for other in member.alarm.timelines if other.rule == timeline.rule)
+    began_at = min(other.began_at for other in same_rule if timeline.began_at <= other.ends_at)
+    # An alarm that has recovered, and has failed again together with its cause, follows that.
+    failing_since = max(began_at, member.find_last_failure(stay.start))
+    lead = stay.cause.find_last_failure(stay.start) - failing_since
+    return began_at <= paged_at and lead > max(INDEPENDENT_LEAD, problem.rule.act.after)
 
 
 def _choose_subject(problem: Problem, group: Group) -> None:
