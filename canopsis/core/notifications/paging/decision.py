@@ -14,7 +14,8 @@ from canopsis.core.notifications.paging.manual_pages import find_manual_escalati
 from canopsis.core.notifications.paging.merging import merge_pages
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, number_messages
 from canopsis.core.notifications.paging.problems import EscalationKey, Problem, find_problems
-from canopsis.core.notifications.paging.updates import Updater
+from canopsis.core.notifications.paging.updates.finding import find_updates
+from canopsis.core.notifications.paging.updates.updater import Updater
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.verdicts import Verdict
@@ -85,7 +86,7 @@ def decide(
         is_acknowledged = not member.phase.cause and any(mute.reason == "acknowledged" for mute in member.phase.mutes)
         if log.entries_about(history.id) or (history.happenings and (member.alarm.shape is None or is_acknowledged)):
             updater = Updater(member, by_alarm.get(member, ()), pages, group)
-            updates += updater.find_updates()
+            updates += find_updates(updater)
             withdrawn |= updater.withdrawn
             if updater.is_unfinished:
                 unfinished.add(history.id)

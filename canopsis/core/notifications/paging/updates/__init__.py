@@ -1,0 +1,1 @@
+"""Updates about an alarm, such as an acknowledgement or its resolution. Unlike pages, they never escalate."""
