@@ -346,3 +346,39 @@ def test_follower_pages_again_when_its_acknowledgement_with_the_cause_is_removed
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 28800)),
         fallback=("contact:boss",),
     )
+
+
+def test_link_does_not_mute_an_alert_that_its_page_only_listed():
+    assert_guarantee_holds(
+        Report(
+            at("01:08:42.5"),
+            "sw1-h0/app0",
+            WARNING,
+            key="alert2",
+            format="opsgenie",
+            team="net",
+            labels={"severity": "warning", "priority": "P4"},
+        ),
+        Report(
+            at("01:08:50.1"),
+            "sw1-h0/app0",
+            CRITICAL,
+            key="alert4",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Report(
+            at("01:10:26.3"),
+            "sw1-h0/app0",
+            OK,
+            key="alert4",
+            format="opsgenie",
+            team="dba",
+            labels={"severity": "critical", "priority": "P3"},
+        ),
+        Act(at("01:16:38.198"), "sw1-h0/app0", "snooze", duration=600, from_page="ops-chat"),
+        SaveRule(at("01:17:13.5"), Rule("rule0", to=("rota:ops", "ops-chat"))),
+        rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN)),),
+        hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )

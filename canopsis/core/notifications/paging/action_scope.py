@@ -71,9 +71,9 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
         if is_by_hand or (pages_nobody and covered):
             covered[about] = set(range(len(about.history.alerts)))
         elif has_no_escalation or pages_nobody:
-            # Its rule has gone or no longer matches, so it stands for the alerts that it named.
+            # Its rule has gone or no longer matches, so it stands for the alerts that it was sent for.
             mentions = page.mentions.get(about.alarm.entity_id, {})
-            named = {alert_id for alert_id, mention in mentions.items() if mention.claims or pages_nobody}
+            named = {alert_id for alert_id, mention in mentions.items() if mention.claims}
             covered[about] = {index for index, alert in enumerate(about.history.alerts) if alert.id in named}
         counted = (problem for problem in others if is_by_hand or problem.timeline.began_at <= page.at)
         covered |= {problem.member: paged[problem.member] for problem in counted if has_no_escalation}
