@@ -190,8 +190,10 @@ class Inbox:
         yield from (at for mute in check.mutes for at in mute.ends)
         grace = grace_periods(check).shifted(ends_by=ON_TIME)
         grace |= Periods(span for span in facts.grouping_lag.shifted(ends_by=ON_TIME) if grace.overlaps(*span))
-        for periods in (*check.listed_under.values(), *check.causes.values()):
-            yield from (at for at in periods.ends if check.state_at(at) and at not in grace)
+        for cause, periods in (*check.listed_under.items(), *check.causes.items()):
+            # Leaving a cause that has failed again has nothing to do with its earlier recovery.
+            failing_again = facts.checks[cause].failing.shifted(starts_by=ON_TIME) - facts.grouping_lag
+            yield from (at for at in periods.ends if check.state_at(at) and at not in grace - failing_again)
         for step in (*problem.steps, facts.staff.fallback):
             yield from facts.staff.roster(step, check.team).get(self._destination, NEVER).starts
         for request in facts.observations.requests:

@@ -1656,3 +1656,23 @@ def test_link_in_the_page_about_a_cause_leaves_an_older_follower_its_escalation(
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_business_service_pages_when_a_window_takes_it_from_a_member_that_is_back():
+    assert_guarantee_holds(
+        Report(at("11:42:53.5"), "sw2-h0/sql", CRITICAL),
+        Report(at("11:42:54.5"), "shop", CRITICAL),
+        Report(at("11:44:14.4"), "sw2-h0/sql", OK),
+        Report(at("11:44:15.4"), "shop", OK),
+        Report(at("11:45:22"), "sw2-h0/sql", CRITICAL),
+        Report(at("11:45:23"), "shop", CRITICAL),
+        Window(at("11:46:12"), at("12:25:12"), host="sw2-h0"),
+        rules=(Rule("rule0", to=("alarm:team",)),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="net"),
+            Host("sw1-h1", parent="sw1", team="dba"),
+            Host("sw2-h0", parent="sw2", team="web"),
+            Host("shop", team="web"),
+        ),
+        business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+    )
