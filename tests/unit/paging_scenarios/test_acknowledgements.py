@@ -18,6 +18,7 @@ from tests.paging_simulator.scenario import (
     SaveRule,
     SourceAck,
     Step,
+    Window,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
@@ -381,4 +382,15 @@ def test_link_does_not_mute_an_alert_that_its_page_only_listed():
         SaveRule(at("01:17:13.5"), Rule("rule0", to=("rota:ops", "ops-chat"))),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+    )
+
+
+def test_link_does_not_cover_a_follower_that_joined_after_its_page_and_has_left():
+    assert_guarantee_holds(
+        Report(at("15:17:25.1"), "sw2-h0", CRITICAL),
+        Report(at("15:17:33.6"), "sw2-h0/http", CRITICAL),
+        Window(at("15:21:19"), at("15:33:59"), matchers={"instance": "sw2-h0", "alertname": "sw2-h0"}),
+        Act(at("15:24:32.198"), "sw2-h0", "ack", from_page="web-chat"),
+        rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )

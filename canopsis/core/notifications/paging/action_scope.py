@@ -8,6 +8,7 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.alerts import firing_alerts, worst
 from canopsis.core.alarms.labels import differ_only_in_severity
+from canopsis.core.alarms.paging_history import NEVER
 from canopsis.core.event_types.alerts import WITHOUT_KEY
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Member, TrackedAlarm
@@ -112,7 +113,9 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     page_id = page.page_id or page.id
     covers = [cover for cover in problem.covers if (cover.page.entry.page_id or cover.page.entry.id) == page_id]
     # A follower keeps the escalation of its group when it leaves that.
-    if not is_named and about not in (problem.member, problem.cause) and not any(cover.claim for cover in covers):
+    joined_at = next((stay.start for stay in problem.stays if stay.cause is about), NEVER)
+    was_counted = max(joined_at, problem.timeline.began_at) <= page.at and any(cover.claim for cover in covers)
+    if not is_named and not was_counted and about not in (problem.member, problem.cause):
         return False
     # A page also lists the alerts that a person had already snoozed. A shorter snooze must not replace theirs.
     was_for_others = is_named and not named[problem.alert_id].claims and any(other.claims for other in named.values())
