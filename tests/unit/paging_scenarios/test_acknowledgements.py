@@ -394,3 +394,14 @@ def test_link_does_not_cover_a_follower_that_joined_after_its_page_and_has_left(
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
     )
+
+
+def test_renewed_acknowledgement_of_a_cause_covers_a_follower_whose_own_has_expired():
+    assert_guarantee_holds(
+        Report(at("03:35:04"), "sw1", CRITICAL),
+        Report(at("03:35:21.8"), "sw1-h1", CRITICAL),
+        Act(at("03:39:05.011"), "sw1", "ack", on_cause=True, with_followers=True),
+        Act(at("03:44:20.203"), "sw1", "ack", on_cause=True, with_followers=True),
+        rules=(Rule("rule0", to=("alarm:team",), after=30, ack_timeout=1200),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+    )

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import pairwise
 from typing import NamedTuple
 
+from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.alarms.paging_history import NEVER, Happening, Mute
 from canopsis.core.notifications.paging.group import Group, Member, Stay
@@ -329,7 +329,7 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
             period = MutePeriod(max(start, stay.start), min(end, stay.end), mute)
         elif max(stay.start, timeline.began_at) <= mute.at <= min(stay.left_at, timeline.break_at):
             inherited = Mute(mute.reason, mute.author, mute.at, mute.until, "with_cause")
-            ends = (end, stay.end, timeline.find_mute_end(mute), _find_removal(timeline, stay, mute))
+            ends = (end, stay.end, timeline.find_mute_end(mute), _find_removal(problem.member, mute))
             period = MutePeriod(start, min(ends), inherited)
         else:
             continue
@@ -337,13 +337,12 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
             yield period
 
 
-def _find_removal(timeline: Timeline, stay: Stay, mute: Mute) -> float:
-    """Return when somebody removed, from a follower alone, the acknowledgement that it got with its cause."""
-    for before, span in pairwise(timeline.spans) if mute.reason == "acknowledged" else ():
-        had_ack = any(other.reason == mute.reason and other.scope == "with_cause" for other in before.mutes)
-        has_ack = any(other.reason == mute.reason for other in span.mutes)
-        if had_ack and not has_ack and span.state and mute.at < span.at < stay.left_at:
-            return span.at
+def _find_removal(follower: Member, mute: Mute) -> float:
+    """Return when a person removed, from a follower alone, the acknowledgement that it got with its cause."""
+    for happening in follower.history.happenings if mute.reason == "acknowledged" else ():
+        is_removal = any(step["type"] == "ackremove" and step["author"] != SYSTEM for step in happening.steps)
+        if is_removal and mute.at < happening.at:
+            return happening.at
     return NEVER
 
 
