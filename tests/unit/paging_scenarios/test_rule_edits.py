@@ -328,3 +328,23 @@ def test_link_from_before_an_edit_does_not_mute_a_cause_that_the_rule_matches_si
             )
         },
     )
+
+
+def test_link_of_a_follower_does_not_mute_a_cause_that_a_later_rule_pages_for():
+    assert_guarantee_holds(
+        Report(at("10:51:42.2"), "sw1", CRITICAL),
+        Report(
+            at("10:56:02.5"),
+            "sw1-h2/app0",
+            CRITICAL,
+            key="alert2",
+            format="alertmanager",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("10:56:02.5"),
+        ),
+        Act(at("10:59:15.298"), "sw1", "ack", from_page="bob@example.org"),
+        SaveRule(at("11:01:08.6"), Rule("rule0", to=("rota:dba",), after=30)),
+        rules=(Rule("rule1", to=("alarm:team",), label="monitor:prod"),),
+        hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+    )

@@ -64,18 +64,16 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
     targets = []
     if about is not None and about.is_open:
         others = [problem for problem in failing if problem.cause is about and problem.member not in covered]
-        # A page by hand is about the alarm as a whole. So is one about a cause that no rule pages for, unless another
-        # team has followers under it.
         is_by_hand = not any(claim.signature for claim in page.claims)
         has_no_escalation = not any(claim.rule in decision.group.rules and claim.signature for claim in page.claims)
-        pages_nobody = about not in paged and not others
-        if is_by_hand or (pages_nobody and covered):
+        if is_by_hand:
             covered[about] = set(range(len(about.history.alerts)))
-        elif has_no_escalation or pages_nobody:
+        elif has_no_escalation or about not in paged:
             # Its rule has gone or no longer matches, so it stands for the alerts that it was sent for.
             mentions = page.mentions.get(about.alarm.entity_id, {})
             named = {alert_id for alert_id, mention in mentions.items() if mention.claims}
-            covered[about] = {index for index, alert in enumerate(about.history.alerts) if alert.id in named}
+            if own := {index for index, alert in enumerate(about.history.alerts) if alert.id in named}:
+                covered[about] = own
         counted = (problem for problem in others if is_by_hand or problem.timeline.began_at <= page.at)
         covered |= {problem.member: paged[problem.member] for problem in counted if has_no_escalation}
         if about in covered:
