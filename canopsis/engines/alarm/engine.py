@@ -134,12 +134,29 @@ class _HeldCheck(NamedTuple):
 
 
 @dataclass(slots=True)
+class _PendingChange:
+    """A change that the lifecycle has made, and that is not yet cached or queued to be stored and published.
+
+    Attributes:
+        before: The alarm before the change, or None if it opens one.
+        published: The message about the change, once that is queued.
+    """
+
+    event: Event
+    known: _CachedEntity
+    before: Alarm | None
+    change: Change
+    published: dict[str, Any] | None = None
+
+
+@dataclass(slots=True)
 class _BatchState:
     """The inputs and accumulated results of the batch that is being processed.
 
     Attributes:
         held: By entity id, the last of a series of checks that add to or remove from one entry of merged alerts. Only
             that check goes through the lifecycle, because each change costs as much as the alarm has alerts.
+        pending: By entity id, in the order of their events. These entities' cached alarms are out of date.
     """
 
     effects: Effects
@@ -150,6 +167,7 @@ class _BatchState:
     has_business_services: bool
     storm: StormBatch | None
     held: dict[str, _HeldCheck] = field(default_factory=dict)
+    pending: dict[str, _PendingChange] = field(default_factory=dict)
 
 
 class AlarmEngine(Engine):
@@ -219,6 +237,7 @@ class AlarmEngine(Engine):
         if history is not None:
             for entity in list(work.held):
                 self._apply_held(entity, work, history)
+            self._finish_changes(work, history)
         effects.write = work.alarm_writes.writes(now, topics)
         if effects.counts:
             late = (event for event in effects.forward if type(event) is Check and event.late)
@@ -332,6 +351,8 @@ class AlarmEngine(Engine):
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""
         known, effects, now = self._memory[event.entity_id], work.effects, work.now
+        if event.entity_id in work.pending:
+            self._finish_changes(work, history)
         entry_change = self._follow_series(event, work, history)
         alarm = known.current(now)
         own, is_duplicate = history.identify(event)
@@ -339,6 +360,7 @@ class AlarmEngine(Engine):
         if is_duplicate or reuses_id:
             effects.count(source_of(event), "repeated")
         if is_duplicate:
+            self._finish_changes(work, history)  # The messages are published in the order of their events.
             if type(event) is Check:
                 effects.observed.append(self._ignored.observe(event, "repeated", alarm, now))
             if type(own) is Check and not history.logged.get(own.event_id):
@@ -371,7 +393,7 @@ class AlarmEngine(Engine):
             if entry_change is not None:
                 _hold(entry_change._replace(check=own), around, known=known, work=work)
                 return own
-        return _with_outcome(own, alarm, self._change_alarm(own, alarm, around, work=work, history=history))
+        return _with_outcome(own, alarm, self._change_alarm(own, alarm, around, work=work))
 
     def _follow_series(self, event: Event, work: _BatchState, history: ProcessedEvents) -> EntryChange | None:
         """Return what an event does to an entry of merged alerts. If it ends a series, apply the held check first."""
@@ -390,46 +412,49 @@ class AlarmEngine(Engine):
 
     def _apply_held(self, entity_id: str, work: _BatchState, history: ProcessedEvents) -> None:
         change, around = work.held.pop(entity_id)
-        self._change_alarm(change.check, self._memory[entity_id].current(work.now), around, work=work, history=history)
+        self._change_alarm(change.check, self._memory[entity_id].current(work.now), around, work=work)
+        self._finish_changes(work, history)
 
     def _change_alarm(
-        self, own: Event, alarm: Alarm | None, around: AlarmContext, *, work: _BatchState, history: ProcessedEvents
+        self, own: Event, alarm: Alarm | None, around: AlarmContext, *, work: _BatchState
     ) -> Change | None:
-        """Take an event through the lifecycle, and queue its change to be stored and published."""
-        known, now = self._memory[own.entity_id], work.now
-        change = apply(own, alarm, self._rules, now, newest=0.0, around=around)
-        if change is not None and alarm is not None and alarm.alerts and type(own) is Check and not change.alarm.state:
+        """Take an event through the lifecycle, and leave its change for ``_finish_changes``."""
+        known = self._memory[own.entity_id]
+        change = apply(own, alarm, self._rules, work.now, newest=0.0, around=around)
+        if change is None:
+            return None
+        if alarm is not None and alarm.alerts and type(own) is Check and not change.alarm.state:
             known.last_ok = change.alarm.updated  # An entity is OK only once its last alert is.
-        if change is not None and type(own) is AlertsEnd and change.alarm.has_expired and change.alarm.last_ok:
+        if type(own) is AlertsEnd and change.alarm.has_expired and change.alarm.last_ok:
             known.earlier_ok, known.was_failing = change.alarm.last_ok, True
-        if change is not None and work.storm is not None:
-            change = work.storm.group(change, now)
-        if change is not None and work.has_business_services:
-            _report_to_business_services(own, change, known=known, work=work)
-        if change is not None and change.kind != "seen":
-            history.record_write(change.alarm)
-        if change is not None:
-            known.alarm, known.unwritten = self._record_change(change, alarm, own, work), 0
-            if change.repeats_alert and type(own) is Check:
-                known.repeats = known.repeats or Repeats()
-                known.repeats.remember(own, change.alarm, now)
-            elif change.kind != "seen":
-                known.repeats = None
-            known.swings = change.alarm.swings if known.alarm is None else None
-            known.failure_clocks = change.alarm.failure_clocks if known.alarm is None else None
-            if known.alarm is None:
-                known.ended_alerts = change.alarm.ended_alerts or ()
-            known.unrecovered = change.alarm if known.alarm is None and change.alarm.state else None
+        work.pending[own.entity_id] = _PendingChange(own, known, alarm, change)
         return change
 
-    def _record_change(self, change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
-        """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
-        after = change.alarm
-        if change.kind != "seen":
-            published = _publish_alert(change, event, work.effects) if is_published(change) else None
-            change = self._paging.record(event, change, before, published, windows=work.rules.windows, now=work.now)
-            after = work.alarm_writes.add(before, change)
-        return after if after.open else None
+    def _finish_changes(self, work: _BatchState, history: ProcessedEvents) -> None:
+        """Queue the pending changes to be stored and published, and cache their alarms.
+
+        Each step has its own loop. The code of one step fits in the processor's caches, and that of all steps does not.
+        """
+        changes, now = list(work.pending.values()), work.now
+        work.pending.clear()
+        if work.storm is not None:
+            for pending in changes:
+                pending.change = work.storm.group(pending.change, now)
+        if work.has_business_services:
+            for pending in changes:
+                _report_to_business_services(pending.event, pending.change, known=pending.known, work=work)
+        written = [pending for pending in changes if pending.change.kind != "seen"]
+        for pending in written:
+            history.record_write(pending.change.alarm)
+            if is_published(pending.change):
+                pending.published = _publish_alert(pending.change, pending.event, work.effects)
+        for pending in written:
+            pending.change = self._paging.record(
+                pending.event, pending.change, pending.before, pending.published, windows=work.rules.windows, now=now
+            )
+            work.alarm_writes.add(pending.before, pending.change)
+        for pending in changes:
+            _cache_change(pending, now)
 
     def _record_check(self, event: Check, known: _CachedEntity, effects: Effects, now: float) -> Check:
         """Record the time of a check and return the check, with ``late`` set if it arrived out of order."""
@@ -469,6 +494,21 @@ class AlarmEngine(Engine):
                 was_failing=was_failing,
                 may_lack_repeats=alarm is not None and bool(alarm.alerts),
             )
+
+
+def _cache_change(pending: _PendingChange, now: float) -> None:
+    known, change, alarm = pending.known, pending.change, pending.change.alarm
+    known.alarm, known.unwritten = alarm if alarm.open else None, 0
+    if change.repeats_alert and type(pending.event) is Check:
+        known.repeats = known.repeats or Repeats()
+        known.repeats.remember(pending.event, alarm, now)
+    elif change.kind != "seen":
+        known.repeats = None
+    known.swings = None if alarm.open else alarm.swings
+    known.failure_clocks = None if alarm.open else alarm.failure_clocks
+    if not alarm.open:
+        known.ended_alerts = alarm.ended_alerts or ()
+    known.unrecovered = alarm if not alarm.open and alarm.state else None
 
 
 def _hold(change: EntryChange, around: AlarmContext, *, known: _CachedEntity, work: _BatchState) -> None:
