@@ -1,7 +1,7 @@
 """Reduces an open alarm to a graph node, with the keys that match it to possible causes."""
 
 from collections.abc import Hashable, Mapping
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import Any
 
 import msgspec
@@ -133,49 +133,79 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
         return self.component if self.resource is None else f"{self.component}/{self.resource}"
 
 
+class _Links(msgspec.Struct, frozen=True, gc=False):
+    """The fields of an ``AlarmNode`` by which it is linked to others. An inactive alarm has none."""
+
+    needs: tuple[str, ...] = ()
+    uplinks: tuple[str, ...] = ()
+    offers: tuple[GroupingKey, ...] = ()
+    wants: tuple[GroupingKey, ...] = ()
+    shares: tuple[GroupingKey, ...] = ()
+    member_ids: tuple[str, ...] = ()
+
+
+_NO_LINKS, _NO_TITLE_LABELS = _Links(), TitleLabels()
+
+
 def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
     """Convert a stored alarm to an ``AlarmNode``, using the grouping rules active when it entered its current state."""
-    host, resource, state, began = alarm["component"], alarm.get("resource"), alarm["state"], alarm["updated"]
+    state, began, maintenance = alarm["state"], alarm["updated"], alarm.get("maintenance")
     placed = ManualGrouping(**alarm["placed"]) if alarm.get("placed") else None
     is_active = bool(state) and not alarm.get("cancel")
-    failed_at, last_ok = alarm.get("failed_at") or began, alarm.get("last_ok", 0.0)
     report = alarm.get("business_service")
     service = msgspec.convert(report, ServiceReport) if report and not report.get("is_budget") else None
-    is_silenced = bool((alarm.get("maintenance") or {}).get("is_silence"))
-    node = partial(
-        AlarmNode,
-        alarm["_id"],
-        host,
-        resource,
-        state,
-        began,
-        is_active,
-        placed,
-        failed_at=failed_at,
-        last_ok=last_ok,
+    is_silenced = bool(maintenance and maintenance.get("is_silence"))
+    links = _NO_LINKS
+    if is_active and TEST_TAG not in alarm.get("tags", ()):
+        links = _find_links(alarm, rules, placed=placed, service=service, is_silenced=is_silenced)
+    return AlarmNode(
+        id=alarm["_id"],
+        component=alarm["component"],
+        resource=alarm.get("resource"),
+        state=state,
+        began=began,
+        active=is_active,
+        placed=placed,
+        needs=links.needs,
+        uplinks=links.uplinks,
+        offers=links.offers,
+        wants=links.wants,
+        shares=links.shares,
+        failed_at=alarm.get("failed_at") or began,
+        last_ok=alarm.get("last_ok", 0.0),
         arrived_late_at=float(alarm.get("arrived_late_at") or 0.0),
-        in_maintenance=bool(alarm.get("maintenance")),
+        in_maintenance=bool(maintenance),
         is_from_device=alarm.get("connector") in DEVICE_CONNECTORS,
         service=service,
+        member_ids=links.member_ids,
         is_silenced=is_silenced,
         realm=_find_realm(alarm),
+        title_labels=_read_title_labels(alarm) if links.shares else _NO_TITLE_LABELS,
     )
-    if not is_active or TEST_TAG in alarm.get("tags", ()):
-        return node()
-    matching_rules = list(rules.matching(alarm, began)) if rules.rules else []
+
+
+def _find_links(
+    alarm: Mapping[str, Any],
+    rules: Rules,
+    *,
+    placed: ManualGrouping | None,
+    service: ServiceReport | None,
+    is_silenced: bool,
+) -> _Links:
+    matching_rules = list(rules.matching(alarm, alarm["updated"])) if rules.rules else []
     link_types = {rule.rule.by for rule in matching_rules} if matching_rules else ()
-    means_host_down = "host" in link_types or (resource is None and state in DOWN)
-    own_host = host_key(host)
+    means_host_down = "host" in link_types or (alarm.get("resource") is None and alarm["state"] in DOWN)
+    own_host = host_key(alarm["component"])
     offers: tuple[GroupingKey, ...] = (own_host,) if means_host_down else ()
     if service is not None:
         offers += (service_key(service.id),)
-    if rules.rules:
-        offers += _keys([rule for rule in rules.rules if _is_cause(rule, alarm)], alarm)
+    if offering_rules := [rule for rule in rules.rules if _is_cause(rule, alarm)]:
+        offers += _keys(offering_rules, alarm)
     if is_silenced:
         offers = ()
     ungrouped_by_operator = placed is not None and not placed.cause
     if "never" in link_types or ungrouped_by_operator:
-        return node(offers=offers)
+        return _Links(offers=offers)
 
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
     uplinks = tuple([parent for parent in parents if parent not in needs] if needs else parents or ())
@@ -192,9 +222,7 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
         wants += tuple(key for key in cause_keys if key not in offers)
         if not alarm.get("maintenance"):
             shares = _keys([rule for rule in matching_rules if rule.rule.by == "field"], alarm)
-    if shares:
-        node = partial(node, shares=shares, title_labels=_read_title_labels(alarm))
-    return node(needs=needs, uplinks=uplinks, offers=offers, wants=wants, member_ids=member_ids)
+    return _Links(needs=needs, uplinks=uplinks, offers=offers, wants=wants, shares=shares, member_ids=member_ids)
 
 
 def _read_title_labels(alarm: Mapping[str, Any]) -> TitleLabels:

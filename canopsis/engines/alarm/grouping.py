@@ -11,7 +11,7 @@ from canopsis.core.event_types.regroup import GroupMembership
 from canopsis.core.events.event import Event
 from canopsis.core.grouping import rule as grouping
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
-from canopsis.core.grouping.node import Rules, node_of
+from canopsis.core.grouping.node import AlarmNode, Rules, node_of
 from canopsis.core.grouping.regroups import build_regroups, fields_needed, read_membership
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
@@ -127,21 +127,20 @@ class AlarmGrouper:
         return set(alarm_ids) - {alarm.id for alarm in readable}
 
     def _update_graph(self, documents: Iterable[Document], changed_ids: set[str]) -> set[str]:
+        attempts = (self._failed.attempt(f"grouping of alarm {alarm['_id']}", self._read, alarm) for alarm in documents)
         read = set()
-        for alarm in documents:
-            item = f"grouping of alarm {alarm['_id']}"
-            node = self._failed.attempt(item, node_of, alarm, self._rules)
-            stored = self._failed.attempt(item, read_membership, alarm)
-            if node is None or stored is None:
-                continue
-            self._stored[alarm["_id"]] = stored
+        for node, stored in [result for result in attempts if result is not None]:
+            self._stored[node.id] = stored
             self._causes.put(node, stored)
-            read.add(alarm["_id"])
+            read.add(node.id)
         for name in changed_ids - read:
             self._causes.remove(name)
             self._stored.pop(name, None)
             self._retries.pop(name, None)
         return read
+
+    def _read(self, alarm: Document) -> tuple[AlarmNode, GroupMembership]:
+        return node_of(alarm, self._rules), read_membership(alarm)
 
     def _schedule_regroups(self, changed: set[str], read: set[str], now: float) -> None:
         for name in changed | read:
