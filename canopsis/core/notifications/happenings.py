@@ -37,13 +37,16 @@ INFORMED = "informed"
 
 TEST = "test"
 
+_STEPS_ON_ONE_ALERT = frozenset(ALERT_MARK_STEPS.values())
+_CATCHING_UP_STEPS = frozenset({ACTIVATE, RESUME})
+
 
 def word_of_step(step_type: str) -> str:
     """Return the type of change that a step counts as in a rule's ``on``.
 
     An action on one alert counts as a comment. As ``ack``, it would stop the pagers for all of the alarm's alerts.
     """
-    return "comment" if step_type in ALERT_MARK_STEPS.values() else step_type
+    return "comment" if step_type in _STEPS_ON_ONE_ALERT else step_type
 
 
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
@@ -51,6 +54,10 @@ def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
     steps = [step for step in alert["steps"] if not step.get("muted")]
     words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
     for step in steps:
-        words += step["counts"] if step["type"] in (ACTIVATE, RESUME) else [word_of_step(step["type"])]
-    is_new = any(word in words for word in (OPENED, TRANSITION_STEP_TYPES["status", True]))
-    return tuple(dict.fromkeys([*words, NO_EVENTS] if is_new and alert.get("status") == status.NO_EVENTS else words))
+        if step["type"] in _CATCHING_UP_STEPS:
+            words += step["counts"]
+        else:
+            words.append(word_of_step(step["type"]))
+    if alert.get("status") == status.NO_EVENTS and (OPENED in words or TRANSITION_STEP_TYPES["status", True] in words):
+        words.append(NO_EVENTS)
+    return tuple(dict.fromkeys(words))
