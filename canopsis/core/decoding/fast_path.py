@@ -7,14 +7,20 @@ import msgspec
 from canopsis.core import subject
 from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
-from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT
+from canopsis.core.events.extra_fields import MAX_FLOAT, is_plain
+from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT, MAX_TAGS, is_alert_url
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.structs import prepare
 from canopsis.core.text import is_name
 
-_KNOWN = frozenset(
+_BASIC_FIELDS = frozenset(
     {"event_type", *subject.NAMES, "source_type", "timestamp", "event_id", "dated_on_receipt"}
     | {"state", "state_type", "output", "long_output", "author", "perf_data", "perf_data_array"}
+)
+_KNOWN_FIELDS = (
+    _BASIC_FIELDS
+    | {"tags", "extra", "alert_fingerprint", "alert_starts", "alert_ends"}
+    | {"alert_priority", "alert_team", "alert_group", "alert_url"}
 )
 
 prepare(Check)
@@ -25,7 +31,8 @@ def plain_check(raw: dict[str, Any], now: float) -> Check | None:
 
     Otherwise return None. The event may still be valid, so the caller must validate it field by field.
     """
-    if not _KNOWN.issuperset(raw) or "state" not in raw:
+    is_basic = _BASIC_FIELDS.issuperset(raw)
+    if not (is_basic or _KNOWN_FIELDS.issuperset(raw)) or "state" not in raw:
         return None
     try:
         event = msgspec.convert(raw, Check)
@@ -35,7 +42,8 @@ def plain_check(raw: dict[str, Any], now: float) -> Check | None:
         event.timestamp = now
     if "source_type" not in raw and event.resource is not None:
         event.source_type = "resource"
-    return event if _needs_no_correction(event, now) and _accept_perf_data(event, raw) else None
+    is_valid = _needs_no_correction(event, now) and (is_basic or _has_valid_alert_fields(event))
+    return event if is_valid and _accept_perf_data(event, raw) else None
 
 
 def _needs_no_correction(event: Check, now: float) -> bool:
@@ -51,6 +59,19 @@ def _needs_no_correction(event: Check, now: float) -> bool:
         and (not event.author or is_name(event.author))
         and _is_text(event.output, MAX_OUTPUT)
         and _is_text(event.long_output, MAX_LONG_OUTPUT)
+    )
+
+
+def _has_valid_alert_fields(event: Check) -> bool:
+    labels = event.alert_fingerprint, event.alert_priority, event.alert_team, event.alert_group
+    return (
+        all(map(is_name, filter(None, labels)))
+        and len(set(event.tags)) == len(event.tags) <= MAX_TAGS
+        and all(map(is_name, event.tags))
+        and (event.alert_starts is None or EARLIEST <= event.alert_starts <= MAX_FLOAT)
+        and (event.alert_ends is None or EARLIEST <= event.alert_ends <= MAX_FLOAT)
+        and is_alert_url(event.alert_url)
+        and is_plain(event.extra)
     )
 
 

@@ -25,7 +25,7 @@ def make_storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     The limits are 20 levels of nesting, no control characters in keys, 64-bit integers, finite floats and 1 MiB in
     total. Valid input is returned without a copy.
     """
-    if _is_plain(value):
+    if is_plain(value):
         return value
     try:
         sizes = _sizes(value)
@@ -35,7 +35,7 @@ def make_storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, warnings)
 
 
-def _is_plain(value: dict[str, Any]) -> bool:
+def is_plain(value: dict[str, Any]) -> bool:
     """Return True for the usual extra fields of an alert, if they are valid: texts, floats and objects of texts."""
     keys, texts = list(value), list[Any]()
     for item in value.values():

@@ -306,8 +306,12 @@ def time_check(field: str) -> FieldCheck:
 alert_ends = time_check("alert_ends")
 
 
+def is_alert_url(text: str) -> bool:
+    return not text or (_WEB_URL.fullmatch(text) is not None and text.isprintable())
+
+
 def alert_url(value: object, warnings: Warnings) -> str:
-    if type(value) is str and (not value or (_WEB_URL.fullmatch(value) and value.isprintable())):
+    if type(value) is str and is_alert_url(value):
         return value
     warnings.add("alert_url", value, "is left out", f"an http or https address of at most {MAX_URL} characters")
     return ""
