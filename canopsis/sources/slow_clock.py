@@ -53,10 +53,10 @@ def find_doubtful_alerts(payload: object, now: float) -> dict[str, dict[str, Any
     """Return the directly posted alerts that have ended or are about to, by a key for the occurrence and its sender."""
     doubtful = {}
     for alert in payload if isinstance(payload, list) else ():
-        if not isinstance(alert, dict) or "status" in alert or not parse_iso_timestamp(alert.get("startsAt")):
+        if not isinstance(alert, dict) or "status" in alert:
             continue
         ends = parse_iso_timestamp(alert.get("endsAt"))
-        if ends is not None and ends < now + _SAFE_LIFETIME:
+        if ends is not None and ends < now + _SAFE_LIFETIME and parse_iso_timestamp(alert.get("startsAt")):
             identity = {name: str(alert.get(name)) for name in ("labels", "startsAt", "generatorURL")}
             doubtful[fingerprint_of(identity)] = alert
     return doubtful

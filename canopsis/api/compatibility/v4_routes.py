@@ -62,7 +62,7 @@ def send(call: Call) -> Response:
     if validated.taken:
         event_intake.accept(validated, call, scaled)
     errors = [result for result in validated.results if result["status"] == "refused"]
-    sent = [msgspec.Raw(encode(accepted.raw)) for accepted in validated.taken]
+    sent = [msgspec.Raw(accepted.encoded) for accepted in validated.taken]
     failed = [msgspec.Raw(encode(given[int(str(error["index"]))])) for error in errors]
     return bare({"sent_events": sent, "failed_events": failed, "retry_events": [], "errors": errors})
 

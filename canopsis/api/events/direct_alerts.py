@@ -1,19 +1,19 @@
 """Converts the alerts that Prometheus posts directly, and reuses the result for their repeats.
 
-A repeat differs from the last report only in its end. It is still published as a complete event, so nothing else
-depends on this cache, and the sender's permissions and the event filters apply to it as to any other.
+A repeat differs from the last report only in its end. Its event is the cached JSON with a new id and new times, so
+nothing else depends on this cache, and the sender's permissions and the event filters apply to it as to any other.
 """
 
-import threading
+from math import inf
 from typing import Any, NamedTuple, TypeGuard
 
-from cachetools import RRCache
 from msgspec import structs
 
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.events.intake import MAX_EVENTS, ValidEvent, validate_event
+from canopsis.api.events.intake import MAX_EVENTS, ValidEvent
+from canopsis.core.decoding.normalise import normalise
+from canopsis.core.event_types.check import ENDED_AT, Check
 from canopsis.core.events import json_body
-from canopsis.core.events.event import Event
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.errors import InvalidEvent
@@ -21,10 +21,18 @@ from canopsis.sources.conversion import SourceQuery, convert_payload
 from canopsis.sources.webhook import Raw
 from canopsis.sources.webhooks import alertmanager
 
-MAX_CACHED_BYTES = 48 << 20
+MAX_CACHED_BYTES = 384 << 20
+"""Enough for 100,000 alerts from two replicas. A smaller site uses only what its alerts need."""
+
+CACHE_SECONDS = 900.0
+"""The cache is cleared this often, to drop the alerts that have ended."""
+
 _MAX_CACHED_ALERT = 16 << 10
-_ENTRY_OVERHEAD = 1200
+_ENTRY_OVERHEAD = 900
 """The approximate bytes of a cache entry, besides the JSON of its event."""
+
+_TAIL = b',"%b":%%b},"alert_ends":%%b,"timestamp":%%b,"event_id":"%%b"}' % ENDED_AT.encode()
+_NO_RULES = RuleSet[Any, Any]()
 
 
 class _Conversion(NamedTuple):
@@ -33,20 +41,43 @@ class _Conversion(NamedTuple):
     Attributes:
         content: A hash of the alert without its end.
         names: The validated event, without its texts.
-        encoded: The JSON that was published.
+        head: The event's JSON up to its times and its id, which ``_TAIL`` adds.
     """
 
     content: int
-    names: Event
-    encoded: bytes
+    names: Check
+    head: bytes
+
+    @property
+    def size(self) -> int:
+        return len(self.head) + _ENTRY_OVERHEAD
+
+    def build_event(self, event_id: str, *, now: float, ends: float) -> ValidEvent:
+        end = b"%r" % ends
+        return ValidEvent(self.names, event_id, self.head + _TAIL % (end, end, b"%r" % now, event_id.encode()))
 
 
-# Prometheus repeats its alerts in turn. With too many for the cache, dropping the oldest would leave no hit at all.
-_conversions: RRCache[bytes, _Conversion] = RRCache(
-    MAX_CACHED_BYTES, getsizeof=lambda conversion: len(conversion.encoded) + _ENTRY_OVERHEAD
-)
-_NO_RULES = RuleSet[Any, Any]()
-_lock = threading.Lock()
+class _ConversionCache:
+    """Conversions by a hash of their sender and labels. Threads need no lock: a race only makes the size inexact."""
+
+    def __init__(self) -> None:
+        self.by_key: dict[int, _Conversion] = {}
+        self._size = 0
+        self._cleared_at = -inf
+
+    def clear_if_old(self, now: float) -> None:
+        if abs(now - self._cleared_at) > CACHE_SECONDS:
+            self.by_key, self._size, self._cleared_at = {}, 0, now
+
+    def put(self, key: int, conversion: _Conversion) -> None:
+        earlier = self.by_key.get(key)
+        size = self._size + conversion.size - (0 if earlier is None else earlier.size)
+        # Prometheus repeats its alerts in turn. With too many for the cache, dropping the oldest would leave no hit.
+        if size <= MAX_CACHED_BYTES and conversion.size <= _MAX_CACHED_ALERT:
+            self.by_key[key], self._size = conversion, size
+
+
+_cache = _ConversionCache()
 
 
 def is_direct_post(payload: object, query: SourceQuery) -> TypeGuard[list[dict[str, Any]]]:
@@ -61,15 +92,15 @@ def convert_direct_alerts(
 ) -> list[ValidEvent | Raw | InvalidEvent]:
     """Return the event of each alert. Those that are not valid yet still need ``validate_events``."""
     now, options = backend.now(), (name, mapping, *structs.astuple(query))
+    _cache.clear_if_old(now)
     events: dict[int, ValidEvent | Raw | InvalidEvent] = {}
-    unknown: list[tuple[int, bytes, int]] = []
+    unknown: list[tuple[int, int, int]] = []
     for index, alert in enumerate(alerts):
-        key = json_body.encode({"sender": (options, alert.get("generatorURL")), "labels": alert.get("labels")})
-        content, ends = hash(json_body.encode(alert | {"endsAt": None})), parse_iso_timestamp(alert.get("endsAt"))
-        with _lock:
-            known = _conversions.get(key)
+        key = hash((options, json_body.encode({"url": alert.get("generatorURL"), "labels": alert.get("labels")})))
+        content = hash((options, json_body.encode(alert | {"endsAt": None})))
+        known, ends = _cache.by_key.get(key), parse_iso_timestamp(alert.get("endsAt"))
         if known is not None and known.content == content and ends is not None and ends > now:
-            events[index] = _repeat(known, event_id=backend.new_id(), now=now, ends=ends)
+            events[index] = known.build_event(backend.new_id(), now=now, ends=ends)
         else:
             unknown.append((index, key, content))
 
@@ -80,26 +111,33 @@ def convert_direct_alerts(
         )
         for (index, key, content), item in zip(unknown, items, strict=True):
             raw = events[index] = item.found
-            if isinstance(raw, dict) and "alert_ends" in raw:
-                events[index] = _remember(raw, backend, key=key, content=content, now=now)
+            if isinstance(raw, dict) and (conversion := _build_conversion(raw, content, now)):
+                _cache.put(key, conversion)
+                events[index] = conversion.build_event(backend.new_id(), now=now, ends=raw["alert_ends"])
     return [events[index] for index in range(len(alerts))]
 
 
-def _repeat(known: _Conversion, *, event_id: str, now: float, ends: float) -> ValidEvent:
-    raw: Any = json_body.loads(known.encoded)
-    raw["event_id"], raw["timestamp"] = event_id, now
-    raw["alert_ends"] = raw["extra"]["ends_at"] = ends
-    return ValidEvent(known.names, event_id, raw)
-
-
-def _remember(raw: Raw, backend: Backend, *, key: bytes, content: int, now: float) -> ValidEvent | Raw:
+def _build_conversion(raw: Raw, content: int, now: float) -> _Conversion | None:
+    """Return None unless the event is valid, and has an end that repeats can extend."""
+    if "alert_ends" not in raw:
+        return None
     try:
-        valid = validate_event(raw, now, backend)
+        event = normalise(raw, now)
     except InvalidEvent:
-        return raw
-    names = structs.replace(valid.event, output="", long_output="", tags=[], extra={})
-    conversion = _Conversion(content, names, json_body.encode(valid.raw))
-    if len(key) + len(conversion.encoded) < _MAX_CACHED_ALERT:
-        with _lock:
-            _conversions[key] = conversion
-    return valid
+        return None
+    names = Check(
+        connector=event.connector,
+        connector_name=event.connector_name,
+        component=event.component,
+        resource=event.resource,
+        source_type=event.source_type,
+        entity_id=event.entity_id,
+        warnings=event.warnings,
+        alert_fingerprint=event.alert_fingerprint if isinstance(event, Check) else "",
+    )
+    constant = dict(raw)
+    del constant["alert_ends"]
+    # ``extra`` must come last, because the tail adds to it.
+    extra = constant["extra"] = dict(constant.pop("extra"))
+    del extra[ENDED_AT]
+    return _Conversion(content, names, json_body.encode(constant).removesuffix(b"}}"))

@@ -37,11 +37,14 @@ _MIXED_SEGMENT = "_"
 
 
 class ValidEvent(NamedTuple):
-    """A validated event, with its id and the raw JSON to publish (id and timestamp filled in)."""
+    """A validated event, with its id and the JSON to publish (id and timestamp filled in)."""
 
     event: Event
     event_id: str
-    raw: dict[str, Any]
+    encoded: bytes
+
+    def decode(self) -> dict[str, Any]:
+        return cast(dict[str, Any], json_body.loads(self.encoded))
 
 
 @dataclass(slots=True)
@@ -77,8 +80,9 @@ class SenderPermissions(NamedTuple):
     call: Call | None = None
     actions: Scope | None = None
 
-    def record_rejection(self, raw: dict[str, Any] | InvalidEvent, reason: str) -> None:
+    def record_rejection(self, element: dict[str, Any] | InvalidEvent | ValidEvent, reason: str) -> None:
         if self.call is not None:
+            raw = element.decode() if isinstance(element, ValidEvent) else element
             self.call.rejected.append((raw if isinstance(raw, dict) else self.call.content.data, reason))
 
     def demand_allowed(self, event: Event) -> None:
@@ -102,11 +106,11 @@ class SenderPermissions(NamedTuple):
         if type(event) not in (Ack, AckRemove):
             allowed = f"ack, ackremove or comment; other actions need the right alarms:act for {event.entity_id}"
             raise InvalidEvent("event_type", event_type(event), allowed, problem="this key can only send")
-        raw = action.raw | {OWN_ALERT_ONLY: True}
+        raw = action.decode() | {OWN_ALERT_ONLY: True}
         restricted = normalise(raw, now)
         if not restricted.extra.get(OWN_ALERT_ONLY):
             raise InvalidEvent("extra", event.extra, "fewer or shorter fields")
-        return ValidEvent(restricted, action.event_id, raw)
+        return ValidEvent(restricted, action.event_id, json_body.encode(raw))
 
 
 def sender_of(call: Call) -> SenderPermissions:
@@ -206,30 +210,29 @@ def validate_events(
         raise InvalidEvent.over_limit("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
     now = backend.now()
     validated = ValidatedBatch()
-    ids: dict[str, dict[str, Any]] = {}
+    ids: dict[str, object] = {}
     for index, element in enumerate(raws):
-        raw = element.raw if isinstance(element, ValidEvent) else element
         try:
-            if isinstance(raw, InvalidEvent):
-                raise raw
-            checked = element if isinstance(element, ValidEvent) else validate_event(raw, now, backend, options)
+            if isinstance(element, InvalidEvent):
+                raise element
+            checked = element if isinstance(element, ValidEvent) else validate_event(element, now, backend, options)
             sender.demand_allowed(checked.event)
             if sender.actions is not None and isinstance(checked.event, Action):
                 checked = sender.restrict_action(checked, now)
-            if _is_new(checked, raw, ids):
+            if _is_new(checked, element, ids):
                 validated.taken.append(checked)
             validated.results.append(_accepted_result(index, checked))
         except InputError as error:
             validated.results.append(_rejected_result(index, error, validated.refused < MAX_DETAILED_ERRORS))
             validated.refused += 1
-            sender.record_rejection(raw, str(error))
+            sender.record_rejection(element, str(error))
     if options.atomic and validated.refused:
         for valid in validated.taken:
-            sender.record_rejection(valid.raw, "another event of the same atomic request is invalid")
+            sender.record_rejection(valid, "another event of the same atomic request is invalid")
     return validated
 
 
-def _is_new(valid_event: ValidEvent, raw: dict[str, Any], ids: dict[str, dict[str, Any]]) -> bool:
+def _is_new(valid_event: ValidEvent, raw: object, ids: dict[str, object]) -> bool:
     """Return False for a duplicate within the request. Raises InvalidEvent if a different event has the same id."""
     before = ids.setdefault(valid_event.event_id, raw)
     if before is not raw and before != raw:
@@ -254,10 +257,10 @@ def _rejected_result(index: int, error: InputError, with_details: bool) -> dict[
 def messages(taken: Sequence[ValidEvent]) -> Iterator[Publication]:
     """Yield AMQP messages for the events. Several events are packed into JSON arrays of about 1 MiB."""
     if len(taken) == 1:
-        yield Publication(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
+        yield Publication(EVENTS, routing_key(taken[0].event), taken[0].encoded)
         return
     key = common_key([accepted.event for accepted in taken])
-    for packed in pack(json_body.encode(accepted.raw) for accepted in taken):
+    for packed in pack(accepted.encoded for accepted in taken):
         yield Publication(EVENTS, key, packed)
 
 
@@ -294,7 +297,8 @@ def validate_event(
         raw = raw | {"state_scale": options.state_scale}
     event = normalise(raw, now)
     event_id = event.event_id or backend.new_id()
-    return ValidEvent(event, event_id, raw | _receipt_fields(raw, event, event_id=event_id, now=now))
+    published = raw | _receipt_fields(raw, event, event_id=event_id, now=now)
+    return ValidEvent(event, event_id, json_body.encode(published))
 
 
 def _receipt_fields(raw: Mapping[str, Any], event: Event, *, event_id: str, now: float) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from canopsis.api.events import direct_alerts
+from canopsis.api.events import direct_alerts, sources_routes
 from canopsis.core.role import Role
 from canopsis.sources.webhooks import alertmanager
 from canopsis.store import keyed_alerts
@@ -14,8 +14,8 @@ PATH = "/api/v1/sources/alertmanager/prom/api/v2/alerts"
 
 
 @pytest.fixture(autouse=True)
-def empty_cache():
-    direct_alerts._conversions.clear()
+def empty_cache(monkeypatch):
+    monkeypatch.setattr(direct_alerts, "_cache", direct_alerts._ConversionCache())
 
 
 def alert(api, *, lifetime=240, **fields):
@@ -47,6 +47,8 @@ def test_a_repeat_is_not_converted_again(api, monkeypatch):
         (PATH, {"status": "resolved"}),
         (PATH, {"startsAt": "2023-01-02T00:00:00Z"}),
         (PATH, {"annotations": {"summary": "The disk is 97 % full."}}),
+        (PATH, {"annotations": {"summary": 'é "%s" }}', "ends_at": "soon"}}),
+        (PATH, {"labels": {"alertname": "DiskFull", "instance": "db1", "team": "d" * 300}}),
         (PATH, {"generatorURL": "http://prom-b:9090/graph"}),
         (PATH.replace("/prom/", "/other/"), {}),
         (PATH + "?mapping=1", {}),
@@ -54,13 +56,13 @@ def test_a_repeat_is_not_converted_again(api, monkeypatch):
         (PATH + "?timestamp=1672531200", {}),
     ],
 )
-def test_the_cache_does_not_change_the_events_of_the_next_post(api, path, fields):
+def test_the_cache_does_not_change_the_events_of_the_next_post(api, monkeypatch, path, fields):
     api.database.answers |= {keyed_alerts.get_reports: lambda *_: {}, keyed_alerts.put_reports: lambda *_: None}
     api.post(PATH, [alert(api)])
     api.now += 60
     payload = [alert(api, labels={"alertname": "Down"}), alert(api, **fields), alert(api, labels={"alertname": "Up"})]
     api.post(path, payload)
-    direct_alerts._conversions.clear()
+    monkeypatch.setattr(sources_routes, "is_direct_post", lambda *_: False)
     api.post(path, payload)
     events = [event | {"event_id": ""} for event in api.broker.events[1:]]
     assert len(events) == 6
@@ -72,3 +74,17 @@ def test_a_repeat_outside_the_senders_scope_is_rejected(api):
     assert api.post(PATH, [alert(api)]).status_code == 200
     assert api.post(PATH, [alert(api)], role=person(api, ["web"])).status_code == 400
     assert len(api.broker.events) == 1
+
+
+def test_a_full_cache_keeps_its_alerts_until_it_is_cleared(api, monkeypatch):
+    first, second = (alert(api, labels={"alertname": name}, lifetime=9999) for name in ("First", "Second"))
+    api.post(PATH, [first])
+    [conversion] = direct_alerts._cache.by_key.values()
+    monkeypatch.setattr(direct_alerts, "MAX_CACHED_BYTES", 1.5 * conversion.size)
+    api.post(PATH, [second])
+    assert list(direct_alerts._cache.by_key.values()) == [conversion]
+
+    api.now += direct_alerts.CACHE_SECONDS + 1
+    api.post(PATH, [second])
+    assert [cached.names.resource for cached in direct_alerts._cache.by_key.values()] == ["Second"]
+    assert [event["resource"] for event in api.broker.events] == ["First", "Second", "Second"]

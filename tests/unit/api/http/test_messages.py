@@ -60,8 +60,8 @@ def test_batch_of_identical_events_keeps_their_routing_key(raw, count):
 @given(EVENTS)
 def test_published_event_passes_validation_unchanged(raw):
     [first] = event_intake.validate_events([raw], backend()).taken
-    [second] = event_intake.validate_events([first.raw], backend()).taken
-    assert second.raw == first.raw
+    [second] = event_intake.validate_events([first.decode()], backend()).taken
+    assert second.encoded == first.encoded
     assert second.event == msgspec.structs.replace(first.event, event_id=first.event_id)
 
 
