@@ -29,6 +29,7 @@ from canopsis.core.status_pages.status_page import StatusPage
 from canopsis.errors import CanopsisError
 from canopsis.store import status_pages
 from canopsis.store.business_services import history, states
+from canopsis.store.maintenance.windows import windows_version
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.status_pages import planned_work
@@ -140,7 +141,7 @@ class StatusPageCache:
 
     def _windows_on_members(self, db: Store, page: StatusPage, now: float) -> list[Document]:
         """Finding them may read every entity, so it is repeated only after an edit, and once a minute."""
-        inputs = planned_work.windows_version(db), page.service_ids, now // DAYS_SECONDS
+        inputs = windows_version(db), page.service_ids, now // DAYS_SECONDS
         cached_inputs, windows = self._member_windows.get(page.id, (None, []))
         if inputs != cached_inputs:
             windows = planned_work.windows_on_members(db, page.service_ids, now)

@@ -5,6 +5,7 @@ If the user may act on alarms but may not save that window, the matching open al
 
 from collections.abc import Sequence
 from http import HTTPStatus
+from math import inf
 from typing import Annotated, Any
 
 import msgspec
@@ -26,11 +27,12 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.api.maintenance import windows
+from canopsis.core.entities.scope import Scope
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.parameters import LATEST, flag, repeated
 from canopsis.core.rules.rule import document_of
 from canopsis.errors import InputError, RequestError
-from canopsis.store.maintenance.windows import current
+from canopsis.store.maintenance.windows import current, windows_version
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import without_metadata
 
@@ -87,11 +89,30 @@ def declare(resource: Resource) -> None:
 
 def _list_silences(call: Call) -> Response:
     wanted = [read(matcher) for matcher in call.query.filter or ()]
-    stored = call.ask(current, call.now - EXPIRED_RETENTION, windows.scope_of(call, "read"), call.weigh)
-    shown = (silence_of(window, call.now) for window in stored)
+    if (scope := windows.scope_of(call, "read")) is None:
+        shown = call.site.listed_silences.get(call.ask(windows_version), call.now, lambda: _read_windows(call, None))
+    else:
+        shown, _ = _read_windows(call, scope)
     matching = [silence for silence in shown if all(_matches_filter(silence.matchers, one) for one in wanted)]
     matching += snoozes.silences(call, wanted).values()
     return bare([silence for silence in matching if getattr(call.query, silence.status.state)])
+
+
+def _read_windows(call: Call, scope: Scope | None) -> tuple[list[AlertmanagerSilence], float]:
+    """Return the windows in a scope as silences, and the time at which the next one starts, ends or leaves the list."""
+    stored = call.ask(current, call.now - EXPIRED_RETENTION, scope, call.weigh)
+    shown = [silence_of(window, call.now) for window in stored]
+    changes_at = inf
+    for silence in shown:
+        state = silence.status.state
+        moment = parse_iso_timestamp(silence.starts_at if state == "pending" else silence.ends_at) or inf
+        if state == "expired":
+            moment += EXPIRED_RETENTION
+            # A disabled window is shown as expired, but stays in the list until after its planned end.
+            if moment < call.now:
+                continue
+        changes_at = min(changes_at, moment)
+    return shown, changes_at
 
 
 def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:

@@ -18,6 +18,7 @@ from canopsis.api.backend.backpressure import Backpressure
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.backend.known_heartbeats import KnownHeartbeats
 from canopsis.api.backend.known_keys import KnownKeys
+from canopsis.api.backend.listed_silences import ListedSilences
 from canopsis.api.backend.readiness import Readiness
 from canopsis.api.backend.rendered_alarms import RenderedAlarms
 from canopsis.api.backend.rule_counts import RuleCountBuffer
@@ -90,6 +91,7 @@ class Site:
     heartbeats: KnownHeartbeats = field(default_factory=KnownHeartbeats)
     counting: RuleCountBuffer = field(default_factory=RuleCountBuffer)
     rendered_alarms: RenderedAlarms = field(default_factory=RenderedAlarms)
+    listed_silences: ListedSilences[Any] = field(default_factory=ListedSilences)
     files: dict[str, StaticFile] = field(default_factory=dict)
     """Responses that are generated once and then cached, such as the OpenAPI document."""
     streams: Streams | None = None

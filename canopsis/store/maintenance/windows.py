@@ -155,6 +155,13 @@ def _read_versions(db: Store, condition: Condition, paths: Sequence[str], extra:
     ]
 
 
+def windows_version(db: Store) -> int:
+    """Return a number that changes whenever a maintenance window does. Raises StoreError."""
+    with store_errors("reading maintenance windows"):
+        document = db[rules.VERSIONS].find_one({"_id": KIND.name})
+    return int(document["version"]) if document else 0
+
+
 def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow_any_size) -> list[Document]:
     """Return the maintenance windows that have not ended, with all fields, sorted by id. Raises StoreError."""
     wanted = _USABLE_WINDOWS | {"ends": {"$gt": now}} | _in_scope(scope)

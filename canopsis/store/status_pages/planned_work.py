@@ -27,13 +27,6 @@ _PLANNED_WORK: Document = {
 }
 
 
-def windows_version(db: Store) -> int:
-    """Return a number that changes whenever a maintenance window does. Raises StoreError."""
-    with store_errors("reading maintenance windows"):
-        document = db[rules.VERSIONS].find_one({"_id": KIND.name})
-    return int(document["version"]) if document else 0
-
-
 def windows_naming(db: Store, service_ids: Sequence[str], now: float) -> list[Document]:
     """Return the unfinished windows that name one of these business services. Raises StoreError."""
     wanted = {"ends": {"$gt": now}, "rule.business_services": {"$in": list(service_ids)}}

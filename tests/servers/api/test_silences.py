@@ -2,6 +2,8 @@
 
 import pytest
 
+from canopsis.api.compatibility import silences
+from canopsis.store.maintenance.windows import current
 from tests.support.clocked import Clocked, at
 
 NOW = at("2026-03-25T12:00:00Z")
@@ -113,3 +115,23 @@ def test_silences_are_no_way_around_the_rights_and_the_scope_for_windows(site):
         assert site.call("POST", "/api/v2/silences", SILENCE, role).status == 404
     assert site.call("POST", "/api/v2/silences", SILENCE | {"id": own}, "web").status == 403
     assert [(window["rev"], window["active"]) for window in site.data("GET", WINDOWS)] == [(1, True)] * 2
+
+
+def test_a_polled_list_is_read_once_and_follows_edits_and_the_clock(site, monkeypatch):
+    def states():
+        return [silence["status"]["state"] for silence in site.call("GET", "/api/v2/silences").json]
+
+    reads = []
+    monkeypatch.setattr(silences, "current", lambda *arguments: reads.append(1) or current(*arguments))
+    assert states() == []
+    add(site, SILENCE | {"startsAt": "2026-03-25T12:01:00Z", "endsAt": "2026-03-25T12:02:00Z"})
+    for seconds, expected in ((0, ["pending"]), (60, ["active"]), (120, ["expired"])):
+        for later in (0, 59):
+            site.now = NOW + seconds + later
+            assert states() == expected
+    assert len(reads) == 4
+
+    site.now = NOW + 120 + silences.EXPIRED_RETENTION - 1
+    assert states() == ["expired"]
+    site.now += 1
+    assert states() == []

@@ -15,7 +15,7 @@ from canopsis.core.matching import pattern
 from canopsis.core.role import Role
 from canopsis.store import alarms
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.maintenance.windows import current
+from canopsis.store.maintenance.windows import current, windows_version
 from tests.support.critical_alarms import BEGAN, critical_alert
 from tests.unit.api.api_fakes import NOW, alarm, sha256
 
@@ -41,7 +41,7 @@ def three_alarms(api):
         complete_alarm("c", state=0),
     ]
     store_alarms(api, stored_alarms)
-    api.database.answers |= {current: lambda *_query: [], windows.get_all: lambda _ids: {}}
+    api.database.answers |= {current: lambda *_query: [], windows_version: lambda: 0, windows.get_all: lambda _ids: {}}
     api.database.roles["acting"] = Role(id="acting", rights=["alertmanager:read", "alarms:act"])
     api.database.users["bob"] = User(name="bob", roles=["acting"], authkeys=[AuthKey("main", sha256("key of bob"))])
 
