@@ -6,7 +6,9 @@ from typing import NamedTuple
 
 from cachetools import RRCache
 
-MAX_BYTES = 48 << 20
+MAX_BYTES = 160 << 20
+"""Enough for 100,000 alerts. A smaller site uses only what its open alarms need."""
+
 _ENTRY_OVERHEAD = 600
 """The approximate bytes of a cache entry, besides its JSON."""
 

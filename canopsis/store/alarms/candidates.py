@@ -5,6 +5,7 @@ The caller still has to apply the pattern, because MongoDB evaluates only a part
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from math import inf
 from operator import itemgetter
 from typing import Any
 
@@ -16,6 +17,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.facts import INFOS
 from canopsis.store.alarms.collection import BATCH_SIZE, COLLECTION, SNOOZED, WITH_SNOOZED_ALERT
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.prefilter import build_prefilter
 
@@ -23,6 +25,8 @@ _FIELDS_OF_ALERTS = ("state", "tags", "team", "connector", "connector_name")
 """The fields in which an alert can differ from its alarm."""
 
 _INDEXED_FIELDS = ("entity_id", "component", "owner", "parents", SENT_LABELS)
+SCAN_SIZE = 2500
+
 _MAX_SCANNED_PATTERNS = 5
 _LITERAL_START = re.compile(r"\^[^(]")
 _LABEL_NAME = re.compile(r"\^(\w+)=")
@@ -42,9 +46,8 @@ def list_open_revisions(db: Store, within: Scope | None) -> dict[str, tuple[int,
     After a restore, ``rev`` alone can come again with another content.
     """
     fields = ["rev", "last_event", *(() if within is None else ["entity_id"])]
-    order = [("created", ASCENDING), ("_id", ASCENDING)]
     with store_errors("reading alarms"):
-        rows = db[COLLECTION].find({"open": True}, fields, sort=order, batch_size=BATCH_SIZE)
+        rows = _scan_open(db, {"open": True}, fields)
         visible = rows if within is None else (row for row in rows if within.holds(row["entity_id"]))
         return {row["_id"]: (row.get("rev", 1), row.get("last_event", 0.0)) for row in visible}
 
@@ -66,13 +69,31 @@ def find_for_windows(db: Store, patterns: Sequence[Mapping[str, Any]], windows: 
 
 
 def _find_ids(db: Store, condition: Condition, within: Scope | None = None) -> list[str]:
-    # A scan of all open alarms must follow an index whose keys do not change, or it could miss an alarm.
-    order = [("created", ASCENDING)] if "open" in condition else []
     fields = ["created"] if within is None else ["created", "entity_id"]
     with store_errors("reading alarms"):
-        rows = list(db[COLLECTION].find(condition, fields, sort=order, batch_size=BATCH_SIZE))
+        if "open" in condition:
+            rows = list(_scan_open(db, condition, fields))
+        else:
+            rows = list(db[COLLECTION].find(condition, fields, batch_size=BATCH_SIZE))
     rows.sort(key=itemgetter("created", "_id"))
     return [row["_id"] for row in rows if within is None or within.holds(row["entity_id"])]
+
+
+def _scan_open(db: Store, condition: Condition, fields: Sequence[str]) -> Iterator[Document]:
+    """Yield the open alarms that match a condition which no index supports, the oldest first.
+
+    Each query reads about ``SCAN_SIZE`` alarms, because the time limit applies to a cursor as a whole.
+    """
+    # The keys of this index do not change, or the scan could miss an alarm.
+    order = [("created", ASCENDING), ("_id", ASCENDING)]
+    after = -inf
+    while after < inf:
+        remaining = {"open": True, "created": {"$gt": after}}
+        last = db[COLLECTION].find_one(remaining, {"created": True}, sort=order, skip=SCAN_SIZE - 1)
+        until = inf if last is None else last["created"]
+        part = condition | {"created": {"$gt": after, "$lte": until}}
+        yield from db[COLLECTION].find(part, fields, sort=order, batch_size=BATCH_SIZE)
+        after = until
 
 
 def build_alarm_prefilter(pattern: Mapping[str, Any]) -> Condition:

@@ -7,6 +7,7 @@ import pytest
 from canopsis.api.http.call import EXTENSION
 from canopsis.core.alarms.alert_overflow import MAX_ALERTS
 from canopsis.store import alarms
+from canopsis.store.alarms import candidates
 from tests.servers.store.test_inbound_formats import database, site  # noqa: F401 - fixtures
 from tests.support.web import key_of
 
@@ -56,6 +57,23 @@ def test_a_new_critical_alert_is_listed_after_ten_thousand_older_alarms(site):  
     alerts = get(site, "alerts")
     assert (len(alerts), alerts[-1]["labels"]["instance"]) == (10_002, "db1")
     assert [len(group["alerts"]) for group in get(site, "alerts/groups")] == [10_002]
+
+
+@pytest.mark.parametrize("filters", [(), ('absent=""',)])
+def test_no_query_of_a_complete_list_reads_all_alarms(busy_site, monkeypatch, filters):
+    db = busy_site.db
+    for number, alarm_id in enumerate(db.alarms.distinct("_id")):
+        db.alarms.update_one({"_id": alarm_id}, {"$inc": {"created": -(number // 3)}})
+    expected = get(busy_site, "alerts", *filters)
+    monkeypatch.setattr(candidates, "SCAN_SIZE", 10)
+
+    db.command("profile", 2)
+    assert get(busy_site, "alerts", *filters) == expected
+    db.command("profile", 0)
+    scans = list(db["system.profile"].find({"ns": f"{db.name}.alarms", "command.sort": {"$exists": True}}))
+    db.drop_collection("system.profile")
+    assert len(expected) == 2 * HOSTS
+    assert max(scan["docsExamined"] for scan in scans) < 20
 
 
 def test_a_second_list_reads_only_the_changed_alarms_in_full(busy_site, monkeypatch):
