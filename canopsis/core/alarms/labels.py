@@ -95,6 +95,8 @@ def combined_labels(firing: Sequence[Alert], previous: list[str] | None) -> list
     if not firing:
         # A silence also covers the recovery of the alerts that it matched.
         return previous
+    if len(firing) == 1 and firing[0].overflow is None and list(firing[0].labels) == previous:
+        return previous
     # The names of earlier alerts stay. Otherwise a matcher would fall back to the tags that the first alert left.
     texts: dict[str, set[str]] = {name: set() for name in labels_by_name(previous or ())}
     alert_counts, differing = Counter[str](), set[str]()
