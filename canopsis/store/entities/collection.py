@@ -248,20 +248,26 @@ def own_facts(document: Document | None) -> KnownEntity:
     """Return the facts stored on an entity (team, tags, infos and so on), without those inherited from its host."""
     if document is None or document.get("deleted"):
         return UNKNOWN
-    given = {name: document[name] for name in KnownEntity.__struct_fields__ if document.get(name) is not None}
+    given = {name: document[name] for name in _FACT_FIELDS.intersection(document) if document[name] is not None}
+    host = host_of(document["_id"])
+    stored_parents = given.pop("parents", ())
+    has_only_its_host = not stored_parents or stored_parents == [host]
+    if has_only_its_host and not given:
+        return UNKNOWN
     # Many entities share the same few names and values, so interning saves memory.
     infos = {
         _unescape_cached(key): intern(value) if type(value) is str else value
         for key, value in given.get("infos", {}).items()
     }
-    parents = parent_host_names(document["_id"], given.get("parents", ()))
+    parents = () if has_only_its_host else parent_host_names(document["_id"], stored_parents)
     given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
     given[BUSINESS_SERVICES] = tuple(map(intern, given.get(BUSINESS_SERVICES, ())))
-    given["needs"] = parents if host_of(document["_id"]) else ()
+    given["needs"] = parents if host else ()
     known = KnownEntity(**given)
     return UNKNOWN if known == UNKNOWN else known
 
 
+_FACT_FIELDS = frozenset(KnownEntity.__struct_fields__)
 _unescape_cached = lru_cache(10_000)(unescape)
 
 
