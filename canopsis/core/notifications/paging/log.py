@@ -1,7 +1,7 @@
 """The delivery log: what was sent about some alarms, and with what result. Each entry is part of an outbox row."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 import msgspec
@@ -103,12 +103,17 @@ class LogEntry(msgspec.Struct, kw_only=True, omit_defaults=True, gc=False):
 class Page:
     """A page or a report of a past problem, with its copy on each channel if it went to a person with channels.
 
-    It ``is_outdated`` if a later message has told its destination that the problem is over.
+    Attributes:
+        ended: The entities that it names, and that a later message to its destination has reported as ended.
     """
 
     entry: LogEntry
     copies: list[LogEntry]
-    is_outdated: bool = False
+    ended: set[str] = field(default_factory=set)
+
+    @property
+    def is_outdated(self) -> bool:
+        return self.entry.entity_id in self.ended
 
     @property
     def is_delivered(self) -> bool:
@@ -159,8 +164,8 @@ class Log:
             return
         if entry.kind in ("past", "resolution"):
             for page in self._mentioning.get(entry.entity_id, ()):
-                is_same_alarm = page.entry.entity_id == entry.entity_id and page.entry.at < entry.at
-                page.is_outdated |= is_same_alarm and page.entry.destination == informed
+                if page.entry.at < entry.at and page.entry.destination == informed:
+                    page.ended.add(entry.entity_id)
         if entry.kind in ("page", "past"):
             page = by_page_id[entry.page_id or entry.id] = Page(entry, [entry])
             self.pages.append(page)

@@ -500,8 +500,8 @@ def _build_cover(
     # After the rule's hours, the resolution of a cause is no reason to page for its followers.
     is_after_hours = problem.hours is not None and problem.hours.stop <= group.now
     entity_id = problem.member.alarm.entity_id
-    is_outdated = page.is_outdated and (
-        entry.entity_id == entity_id or not (is_after_hours or group.log.is_mentioned_after(entity_id, page))
+    is_outdated = entity_id in page.ended or (
+        page.is_outdated and not is_after_hours and not group.log.is_mentioned_after(entity_id, page)
     )
     is_current = is_recent and is_timely and not is_outdated
     is_counting = claim is not None and claim.counts
