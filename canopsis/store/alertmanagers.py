@@ -39,13 +39,14 @@ class ReadStatus(msgspec.Struct, frozen=True):
 
 
 class VanishedAlert(msgspec.Struct, frozen=True):
-    """An alert that Canopsis ended at ``at`` because Alertmanager no longer had it, with the names of its entity."""
+    """An alert that Canopsis ended at ``at`` because Alertmanager no longer had it, with its entity and its group."""
 
     labels: str
     replica: str
     at: float
     component: str
     resource: str | None = None
+    alert_group: str | None = None
 
 
 def read_statuses(db: Store) -> dict[str, ReadStatus]:
@@ -65,7 +66,7 @@ def find_alarms(db: Store, sources: Collection[str]) -> list[Document]:
     # The condition on the state selects an index that holds only the open alarms.
     wanted = {"open": True, "state": {"$gt": 0}, "alerts": {"$elemMatch": reported}}
     with store_errors("reading alarms"):
-        return list(db[alarms.COLLECTION].find(wanted, [*NAMES, "alerts"]))
+        return list(db[alarms.COLLECTION].find(wanted, [*NAMES, "alerts", "alert_group"]))
 
 
 def find_vanished(db: Store, source: str, keys: Collection[AlertKey]) -> dict[AlertKey, VanishedAlert]:
@@ -79,8 +80,15 @@ def find_vanished(db: Store, source: str, keys: Collection[AlertKey]) -> dict[Al
 
 
 def vanished_update(tracked: TrackedAlert, now: float) -> Upsert:
-    source, key = tracked.reporter.source, tracked.key
-    alert = VanishedAlert(key.labels, key.replica, now, tracked.names["component"], tracked.names.get("resource"))
+    source, key, names = tracked.reporter.source, tracked.key, tracked.names
+    alert = VanishedAlert(
+        labels=key.labels,
+        replica=key.replica,
+        at=now,
+        component=names["component"],
+        resource=names.get("resource"),
+        alert_group=names.get("alert_group"),
+    )
     fields = {"source": source, "expires": datetime.fromtimestamp(now + KEPT_VANISHED, UTC)}
     return Upsert(_vanished_id(source, key), {"$set": msgspec.to_builtins(alert) | fields})
 

@@ -155,6 +155,8 @@ class AlertmanagerReader(Engine):
             names = {"component": vanished.component, "resource": vanished.resource}
             raw = _convert_alert(active[key], request) | names
             raw["source_type"] = source_type_of(vanished.resource)
+            if vanished.alert_group:
+                raw["alert_group"] = vanished.alert_group  # Only the webhook has the key of a group.
             if check := self.failed_items.attempt(f"an alert of {name}", normalise, raw, ctx.now):
                 effects.publish += to_the_chain([check])
 

@@ -87,6 +87,7 @@ def test_a_silence_stops_the_escalation_and_the_alert_ends_and_returns_under_it(
         source.save_address()
         source.fire()
         eventually(lambda: first.bodies, 30)
+        group_key = source.alarm()["alert_group"]
 
         silence_id = source.silence()
         let_pass(40)
@@ -100,6 +101,7 @@ def test_a_silence_stops_the_escalation_and_the_alert_ends_and_returns_under_it(
         source.fire()
         source.expire(silence_id)
         eventually(lambda: source.alarm()["state"] == 2, 30)
+        assert source.alarm()["alert_group"] == group_key is not None
         eventually(lambda: second.bodies, 60)
 
 
