@@ -25,11 +25,11 @@ def labels_of(team: int) -> dict[str, str]:
     return {"alertname": "Down", "instance": f"host{team}", "severity": "critical", "route": f"r{team}"}
 
 
-def write_site(folder: Path) -> None:
+def write_site(folder: Path, teams: int = TEAMS) -> None:
     """Write a folder for each team, with its two people, its rota, its rule and its test."""
     server = {"host": "smtp.example.org", "sender": "canopsis@example.org"}
     (folder / "mail.yml").write_text(yaml.safe_dump({"mail-server": {"default": server}}))
-    for team in range(TEAMS):
+    for team in range(teams):
         first, second = f"first{team}", f"second{team}"
         rule = {
             "pattern": {"tags": f"route:r{team}", "state": 2},

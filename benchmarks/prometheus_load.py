@@ -158,14 +158,17 @@ def build_posts(alert_count: int, replicas: Sequence[str], value: float, shuffle
     return bodies
 
 
-def add_silence(side: Side, matchers: Sequence[tuple[str, str, str]]) -> str:
+def describe_silence(matchers: Sequence[tuple[str, str, str]]) -> dict[str, Any]:
     described = [
         {"name": name, "value": value, "isRegex": "~" in operator, "isEqual": operator[0] == "="}
         for name, operator, value in matchers
     ]
     times = {"startsAt": format_time(time.time()), "endsAt": format_time(time.time() + 4 * TIMEOUT)}
-    silence = {"matchers": described, "createdBy": "ann", "comment": "planned work"} | times
-    return str(json.loads(side.request("POST", "/api/v2/silences", silence))["silenceID"])
+    return {"matchers": described, "createdBy": "ann", "comment": "planned work"} | times
+
+
+def add_silence(side: Side, matchers: Sequence[tuple[str, str, str]]) -> str:
+    return str(json.loads(side.request("POST", "/api/v2/silences", describe_silence(matchers)))["silenceID"])
 
 
 def build_matchers(number: int) -> list[tuple[str, str, str]]:
