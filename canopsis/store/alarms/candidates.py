@@ -36,8 +36,17 @@ def find_candidates(
     db: Store, pattern: Mapping[str, Any], within: Scope | None = None, *, only_snoozed: bool = False
 ) -> list[str]:
     """Return the ids of the open alarms in a scope that may match a pattern, the oldest first. Raises StoreError."""
-    condition = {"$or": [SNOOZED, WITH_SNOOZED_ALERT]} if only_snoozed else build_alarm_prefilter(pattern)
-    return _find_ids(db, condition, within)
+    if not only_snoozed:
+        return _find_ids(db, build_alarm_prefilter(pattern), within)
+    # Two queries that name their index cost less than planning one ``$or``.
+    by_index = {"snoozed": SNOOZED, "snoozed_alert": WITH_SNOOZED_ALERT}
+    with store_errors("reading alarms"):
+        rows = [
+            row
+            for index, condition in by_index.items()
+            for row in db[COLLECTION].find(condition, ["created", "entity_id"], hint=index, batch_size=BATCH_SIZE)
+        ]
+    return list(dict.fromkeys(_sort_visible_ids(rows, within)))
 
 
 def list_open_revisions(db: Store, within: Scope | None) -> dict[str, tuple[int, float]]:
@@ -75,6 +84,10 @@ def _find_ids(db: Store, condition: Condition, within: Scope | None = None) -> l
             rows = list(_scan_open(db, condition, fields))
         else:
             rows = list(db[COLLECTION].find(condition, fields, batch_size=BATCH_SIZE))
+    return _sort_visible_ids(rows, within)
+
+
+def _sort_visible_ids(rows: list[Document], within: Scope | None) -> list[str]:
     rows.sort(key=itemgetter("created", "_id"))
     return [row["_id"] for row in rows if within is None or within.holds(row["entity_id"])]
 
