@@ -521,3 +521,27 @@ def test_follower_that_shared_a_page_is_paged_again_when_it_returns_after_its_re
             Rota("dba", ("dave", "erin"), 43200),
         ),
     )
+
+
+def test_wait_after_a_recovery_does_not_delay_the_step_after_an_update_about_the_cause():
+    assert_guarantee_holds(
+        Report(at("15:49:30"), "sw1-h0", CRITICAL),
+        Report(at("15:54:41.3"), "sw1-h0", UNKNOWN),
+        Report(at("16:03:47.4"), "sw1-h0", CRITICAL),
+        Report(
+            at("16:06:16.5"),
+            "sw1-h0/app9",
+            CRITICAL,
+            key="alert10",
+            format="alertmanager",
+            labels={"severity": "critical"},
+            started=at("16:06:16.5"),
+        ),
+        Act(at("16:06:19.746"), "sw1-h0/app9", "ack", on_cause=True),
+        Report(at("16:10:06.8"), "sw1-h0", OK),
+        rules=(
+            Rule("rule0", to=("rota:dba",), ack_timeout=300),
+            Rule("rule1", to=("contact:alice",), after=300, escalate=(Step(900, ("contact:alice", "contact:bob")),)),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+    )

@@ -4,7 +4,7 @@ An escalation does not react to events. It compares who should know of the probl
 them, and owes one to those who are missing. Handovers, overrides, edits and restarts thus need no special handling.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum, auto
 from functools import cached_property
@@ -13,8 +13,8 @@ from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.notifications.messages.context import Occasion
 from canopsis.core.notifications.paging import ladders
 from canopsis.core.notifications.paging.group import Group
-from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Claim, Page
-from canopsis.core.notifications.paging.problems import DUPLICATE_WINDOW, Cover, Problem
+from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Claim, LogEntry, Page
+from canopsis.core.notifications.paging.problems import COVERS_JOINERS_FOR, DUPLICATE_WINDOW, Cover, Problem
 from canopsis.core.notifications.recipients.directory import Audience, Destination, Standing, is_ladder
 from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_REPEAT, Mode
@@ -270,12 +270,17 @@ class Escalation:
             if problem.member.stays or cover.page.entry.at >= problem.restarted_at
         )
         paged = {cover.page.entry.destination for cover in covers if cover.page.entry.at <= self._ready_at}
-        # Whoever took over an acknowledged alarm knows of it without a page.
-        causes = {stay.cause for problem in self.problems for stay in problem.stays}
-        for member in causes.union(problem.member for problem in self.problems):
-            entries = self._group.log.entries_about(member.history.id)
-            paged.update(e.destination for e in entries if e.occasion == "handover" and e.at <= self._ready_at)
+        paged.update(entry.destination for entry in self._list_updates() if entry.at <= self._ready_at)
         return paged.issuperset(self.directory.audience(self.rule.rule.to, self.owners, self._ready_at).destinations)
+
+    def _list_updates(self) -> Iterator[LogEntry]:
+        """Yield the messages that tell of the problems without a page: handovers, and any news of their causes."""
+        log = self._group.log
+        for problem in self.problems:
+            yield from (entry for entry in log.entries_about(problem.member.history.id) if entry.occasion == "handover")
+            for stay in problem.stays:
+                since = stay.start - COVERS_JOINERS_FOR
+                yield from (entry for entry in log.entries_about(stay.cause.history.id) if since <= entry.at)
 
     def _should_escalate(self, current: Audience) -> bool:
         if not all(self.find_reach(problem, current.counting, self.step) for problem in self.problems):
