@@ -390,3 +390,37 @@ def test_chat_room_learns_once_that_nobody_was_reached_although_the_alerts_chang
         ),
         fallback=("contact:boss", "ops-chat"),
     )
+
+
+def test_link_does_not_cover_a_listed_alert_that_fell_to_the_same_person_as_the_fallback():
+    assert_guarantee_holds(
+        Report(
+            at("18:26:03.9"),
+            "sw1-h1/shared",
+            CRITICAL,
+            key="alert100",
+            team="web",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+        ),
+        Repair(at("18:26:03.9"), "sw1-h1/shared", at("18:32:03.9"), "failed", at("18:36:03.9")),
+        Report(
+            at("18:26:42.2"),
+            "sw1-h1/shared",
+            CRITICAL,
+            key="alert101",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("18:26:42.2"),
+        ),
+        Outage(at("18:27:44"), at("18:44:29"), "pager", True),
+        Act(at("18:38:35.298"), "sw1-h1/shared", "ack", from_page="carol@example.org"),
+        Absence(at("18:41:59"), at("20:22:06"), "carol", replacement="erin"),
+        rules=(Rule("rule0", to=("pager",), repeat=1800), Rule("rule1", to=("rota:ops",), label="monitor:prod")),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+    )

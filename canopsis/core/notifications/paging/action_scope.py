@@ -121,7 +121,10 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
         return False
     # One page can serve several rules, also one that fell due a moment after it was sent.
     escalations = (each for each in decision.escalations if problem in each.covered_problems)
-    is_responsible = any(page.destination in each.responsible for each in escalations)
+    is_responsible = any(
+        page.destination in each.responsible and (page.destination not in each.fallback or page.rule == each.rule_id)
+        for each in escalations
+    )
     if covers and is_responsible:
         return True
     claim = find_own_claim(problem, page.claims, decision.group)
