@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.paging_simulator.scenario import CRITICAL, OK, Host, Report, Rule, Window
+from tests.paging_simulator.scenario import CRITICAL, OK, GroupingLag, Host, Report, Rule, Window
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
 SITE = {
@@ -57,3 +57,24 @@ def test_a_window_on_a_host_of_staging_does_not_mute_a_service_of_production(lab
         Report(at("10:30:00"), "db1", OK, labels={label: "staging"}),
         **SITE,
     )
+
+
+@pytest.mark.parametrize("returns_at", ["10:03:50", "10:04:30"])
+def test_similar_alerts_that_end_during_a_silence_and_return_after_it_share_one_page(returns_at):
+    hosts, returned = tuple(Host(f"web{number}", team="web") for number in range(3)), at(returns_at)
+
+    def report_all(time, state):
+        return [Report(time, f"{host.name}/pod", state) for host in hosts]
+
+    observations = assert_guarantee_holds(
+        *report_all(at("10:00:00"), CRITICAL),
+        Window(at("10:02:45"), at("10:03:45"), matchers={"alertname": "pod"}),
+        *report_all(at("10:03:20"), OK),
+        GroupingLag(returned - 1, returned + 3),
+        *report_all(returned, CRITICAL),
+        *report_all(at("10:30:00"), OK),
+        rules=(Rule("page", to=("rota:ops",), after=30),),
+        hosts=hosts,
+        groups_bursts=True,
+    )
+    assert len(list_pages(observations)) == 2
