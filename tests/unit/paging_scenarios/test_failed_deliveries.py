@@ -424,3 +424,73 @@ def test_link_does_not_cover_a_listed_alert_that_fell_to_the_same_person_as_the_
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
     )
+
+
+def test_alerts_of_a_follower_that_end_add_no_pages_behind_one_that_is_queued():
+    assert_guarantee_holds(
+        Outage(at("05:48:45"), at("06:12:18"), "ops-chat", False),
+        Report(
+            at("05:50:41.6"), "sw2-h0/app2", WARNING, key="alert7", format="pagerduty", labels={"severity": "warning"}
+        ),
+        Report(
+            at("05:50:45"),
+            "sw2-h0/app2",
+            CRITICAL,
+            key="alert6",
+            format="alertmanager",
+            team="web",
+            labels={"severity": "critical"},
+            started=at("05:50:45"),
+        ),
+        Report(
+            at("05:51:06.6"), "sw2-h0/app2", CRITICAL, key="alert4", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(
+            at("05:51:20.6"),
+            "sw2-h0/app2",
+            WARNING,
+            key="alert3",
+            format="alertmanager",
+            replica="b",
+            team="web",
+            labels={"severity": "warning"},
+            started=at("05:51:20.6"),
+        ),
+        Report(at("05:52:19.7"), "sw2", CRITICAL),
+        Report(at("05:52:30.5"), "sw2", OK),
+        Report(at("05:53:02"), "sw2", CRITICAL),
+        Report(at("05:53:05.7"), "sw2", OK),
+        Report(at("05:54:05.1"), "sw2", CRITICAL),
+        Report(
+            at("05:54:14.5"),
+            "sw2-h0/app2",
+            OK,
+            key="alert3",
+            format="alertmanager",
+            replica="b",
+            team="web",
+            labels={"severity": "warning"},
+            started=at("05:51:20.6"),
+        ),
+        Report(at("05:54:22.2"), "sw2", OK),
+        Report(at("05:54:25.6"), "sw2-h0/app2", OK, key="alert7", format="pagerduty", labels={"severity": "warning"}),
+        Report(
+            at("05:54:52.5"),
+            "sw2-h0/app2",
+            OK,
+            key="alert6",
+            format="alertmanager",
+            team="web",
+            labels={"severity": "critical"},
+            started=at("05:50:45"),
+        ),
+        Report(at("05:55:33.2"), "sw2", CRITICAL),
+        rules=(Rule("rule1", to=("rota:ops", "ops-chat"), after=120),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave", "erin"), 7200),
+        ),
+        fallback=("noc",),
+        flapping=(3, 600),
+    )

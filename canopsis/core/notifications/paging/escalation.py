@@ -531,7 +531,8 @@ class Escalation:
                 counts = entry.kind == "page"
             else:
                 # A page that is still queued for the alarm's other problems will name this one too.
-                is_on_its_way = cover.page.is_pending and (problem.cause or problem.member).phase.is_failing
+                has_others = problem.member.phase.is_failing or (problem.cause or problem.member).phase.is_failing
+                is_on_its_way = cover.page.is_pending and has_others
                 counts = problem.was_delivered_by(cover) or is_on_its_way or is_report_of(problem, cover)
             is_of_other_notifier = entry.destination == OWN_NOTIFIER and entry.rule != self.rule_id
             if counts and not is_of_other_notifier:
