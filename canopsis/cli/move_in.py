@@ -16,7 +16,6 @@ from canopsis.cli.common import (
     add_encoding_option,
     command,
     file_decoder,
-    own_prefix,
     parser,
     print_progress,
     write_export,
@@ -108,7 +107,8 @@ def _import_service(parse: ArgumentParser, args: Namespace, now: datetime) -> Im
     token = _read_token()
     # The command also runs without a site, from the wheel.
     if os.environ.get(prefix.VARIABLE):
-        set_site_proxy(settings.proxy(own_prefix()))
+        # Root stays root, because the site's user may not be able to write the file of --tests.
+        set_site_proxy(settings.proxy(prefix.Prefix.find(os.environ)))
 
     print_progress(f"reading {url}")
     return import_account(service, url=url, token=token, now=now, receivers=receivers, report=print_progress)

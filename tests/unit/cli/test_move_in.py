@@ -13,14 +13,13 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from canopsis.cli import config, move_in
+from canopsis.cli import common, config, move_in
 from canopsis.client.move_in.client import MAX_ATTEMPTS
 from canopsis.core.notifications.rule import KIND as RULE_KIND
 from canopsis.core.on_call.shifts import on_call
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.formats.config_as_code import documents_of, items_of
-from canopsis.ops.prefix import Prefix
 from canopsis.outbound import proxy
 from tests.support.opsgenie.company import generate_account
 from tests.support.opsgenie.server import API_KEY, serve
@@ -649,7 +648,7 @@ def test_the_requests_go_through_the_proxy_of_the_site(service, tmp_path, monkey
     (tmp_path / "etc").mkdir()
     (tmp_path / "etc/proxy.conf").write_text(f"[proxy]\nurl={service.url}\n")
     monkeypatch.setattr(os, "environ", os.environ | {"CANOPSIS_PREFIX": str(tmp_path)})
-    monkeypatch.setattr(move_in, "own_prefix", lambda: Prefix(tmp_path))
+    monkeypatch.setattr(common, "become_owner", lambda _prefix: pytest.fail("it must write files as its caller"))
     monkeypatch.setattr(proxy, "_site_proxy", proxy.NO_PROXY)
     service.failures = [407]
     assert move_in.main(["pagerduty", "--url", "http://pagerduty.invalid"]) != 0
