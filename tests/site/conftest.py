@@ -23,6 +23,11 @@ GIVEN = "CANOPSIS_TEST_SITE"
 @pytest.fixture(scope="package")
 def site(request):
     """A running site. A test that breaks it must repair it."""
+    yield from provide_site(request)
+
+
+def provide_site(request, choose_variables=lambda _port: {}):
+    """Build, yield and remove a site. ``choose_variables`` returns further role variables for its base port."""
     if given := os.environ.get(GIVEN):
         local_site = LocalSite.at(Path(given))
         local_site.ready()
@@ -30,7 +35,8 @@ def site(request):
         return
     # Keep the path short, because Unix socket paths are limited to 107 bytes.
     with tempfile.TemporaryDirectory(prefix="canopsis-site-") as folder:
-        local_site = LocalSite(Prefix(Path(folder)), free_ports())
+        port = free_ports()
+        local_site = LocalSite(Prefix(Path(folder)), port, choose_variables(port))
         try:
             local_site.build()
             local_site.ready()

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
@@ -73,6 +73,8 @@ class LocalSite:
 
     prefix: Prefix
     port: int
+    variables: Mapping[str, object] = field(default_factory=dict)
+    """Role variables in addition to those of ``quick``."""
 
     @classmethod
     def at(cls, folder: Path) -> LocalSite:
@@ -89,7 +91,7 @@ class LocalSite:
         command = [str(CHECKOUT / "build-install.sh"), *arguments]
         # A private file, as the manual advises: the user of root's site cannot read it.
         with tempfile.NamedTemporaryFile(suffix=".json") as variables:
-            Path(variables.name).write_text(json.dumps(quick()))
+            Path(variables.name).write_text(json.dumps({**quick(), **self.variables}))
             if not arguments:
                 command += ["--", "--extra-vars", f"@{variables.name}"]
             done = run(command, self.environment(), BUILD_SECONDS)

@@ -107,20 +107,25 @@ def assert_teams_are_imported(tool, source, capsys):
     }
 
 
-def test_the_contact_groups_of_nagios_become_the_teams_of_its_hosts(tmp_path, capsys):
-    (tmp_path / "objects.cfg").write_text(NAGIOS_OBJECTS)
+def write_object_cache(folder):
+    """Let Nagios write its objects.cache for NAGIOS_OBJECTS, and return the file."""
+    (folder / "objects.cfg").write_text(NAGIOS_OBJECTS)
     settings = {
-        "cfg_file": tmp_path / "objects.cfg",
-        "precached_object_file": tmp_path / "objects.cache",
-        "log_file": tmp_path / "nagios.log",
-        "check_result_path": tmp_path,
-        "temp_path": tmp_path,
+        "cfg_file": folder / "objects.cfg",
+        "precached_object_file": folder / "objects.cache",
+        "log_file": folder / "nagios.log",
+        "check_result_path": folder,
+        "temp_path": folder,
         "nagios_user": USER,
         "nagios_group": GROUP,
     }
-    (tmp_path / "nagios.cfg").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
-    subprocess.run(installed("nagios4", "-pv", tmp_path / "nagios.cfg"), check=True, capture_output=True)
-    assert_teams_are_imported("nagios", tmp_path / "objects.cache", capsys)
+    (folder / "nagios.cfg").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
+    subprocess.run(installed("nagios4", "-pv", folder / "nagios.cfg"), check=True, capture_output=True)
+    return folder / "objects.cache"
+
+
+def test_the_contact_groups_of_nagios_become_the_teams_of_its_hosts(tmp_path, capsys):
+    assert_teams_are_imported("nagios", write_object_cache(tmp_path), capsys)
 
 
 def test_the_user_groups_of_icinga_become_the_teams_of_its_hosts(tmp_path, capsys):

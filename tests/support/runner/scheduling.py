@@ -12,7 +12,11 @@ from tests.support.checkout import ROOT
 from tests.support.runner import durations
 from tests.support.runner.sizes import run_size, stage_of
 
-_SITE_FILES_WITH_OWN_BUILD = ("tests/site/test_packages.py", "tests/site/test_update.py")
+_SITE_FILES_WITH_OWN_BUILD = (
+    "tests/site/recipes/test_recipes.py",
+    "tests/site/test_packages.py",
+    "tests/site/test_update.py",
+)
 
 
 class Groups:
