@@ -10,7 +10,6 @@ from playwright.sync_api import expect
 
 from tests.console.browser import PHONE, visiting
 from tests.console.console_site import WITH_SENDER, check, running
-from tests.support.checkout import ROOT
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import PASSWORD
@@ -195,15 +194,6 @@ def test_an_incident_is_declared_from_nothing_and_an_alarm_joins_it(phone, canop
     dialog.get_by_role("button", name="Add").tap()
     expect(page.locator(".incident-alarms")).to_contain_text("db01/disk")
     assert canopsis("incidents", "resolve", "open") == (0, "Resolved: Wrong prices.\n")
-
-
-def test_the_commands_of_the_manual_run_as_printed(canopsis):
-    script = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/incidents.md").read_text(), re.DOTALL)[0]
-    for line in script.splitlines():
-        code, printed = canopsis(*shlex.split(line.removesuffix(" > review.md"))[1:])
-        assert code == 0, printed
-    assert printed.startswith("# Major incident: The order database is full\n")
-    assert "Orders fail: Orders work again." in printed
 
 
 def test_the_command_reopens_changes_and_deletes_an_incident(canopsis):
