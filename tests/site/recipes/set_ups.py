@@ -202,7 +202,7 @@ def set_up_backup(reader):
     # This setting takes the place of ~/.ssh, because all sites of root share one user and its home.
     edit_setting(reader, "backup.conf", "credentials_file=", f"credentials_file={sftp.credentials_file(reader.home)}")
     reader.run(
-        f"chown -R {reader.site.prefix.owner} nas sftp s3 credentials s3.conf && mv s3.conf /opt/canopsis/.s3.conf"
+        f"chown -R {reader.site.prefix.owner} nas sftp s3 credentials s3.conf && mv s3.conf /opt/canopsis/etc/s3.conf"
     )
 
     reader.values |= {
