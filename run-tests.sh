@@ -123,7 +123,9 @@ bring_servers() {
     local packages=(actionlint biome)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
     if wants molecule; then packages+=(alertmanager); fi
-    if wants_beyond_quick servers || wants_beyond_quick console; then packages+=("${THIRD_PARTY[@]}"); fi
+    if wants_beyond_quick servers || wants_beyond_quick console || wants_beyond_quick site; then
+        packages+=("${THIRD_PARTY[@]}")
+    fi
     ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" --servers "${CANOPSIS_TEST_SERVERS:-conda-forge}" "${packages[@]}"
 }
 
@@ -137,7 +139,7 @@ set_up() {
     pids+=($!)
     bring_python &
     pids+=($!)
-    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint || wants molecule; }; then
+    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants site || wants lint || wants molecule; }; then
         export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
         bring_servers &
         pids+=($!)
