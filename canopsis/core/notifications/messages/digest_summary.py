@@ -57,6 +57,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         alert_count: How many alerts the message reports. 0 for plain checks.
         alert_texts: The texts of the first few.
         related: For a past problem, the names of the first alarms that its message is also about.
+        unnamed_related: How many further alarms it is about.
         contact: The contact that the message is for, if any.
         listed: What the acknowledgement link needs. Older releases did not store it.
     """
@@ -74,6 +75,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     alert_count: int = 0
     alert_texts: tuple[str, ...] = ()
     related: tuple[str, ...] = ()
+    unnamed_related: int = 0
     contact: str = ""
     listed: ListedAlarm | None = None
 
@@ -114,6 +116,7 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
         alert_count=count_alerts(firing) + len(context.ended_alerts),
         alert_texts=tuple(one_line(text, MAX_ALERT_TEXT) for text in texts),
         related=tuple(one_line(name, MAX_RELATED_NAME) for name in related),
+        unnamed_related=max(alert["followers"]["alarms"] - len(followers), 0) if followers else 0,
         contact=context.contact,
         listed=ListedAlarm(alert["alarm_id"], hash_problem(alert), float(alert.get("timestamp", 0))),
     )
@@ -180,6 +183,7 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
 def _describe_line(line: _Line) -> str:
     alarm = line.alarms[0]
     related = f". Related: {', '.join(alarm.related)}" if alarm.related else ""
+    related += f" and {alarm.unnamed_related} more" if alarm.unnamed_related else ""
     return one_line(line.text, MAX_LINE) + _name_past_alerts(alarm) + related
 
 

@@ -3,6 +3,7 @@
 import json
 
 import msgspec
+import pytest
 
 from canopsis.core.notifications.messages import webhook_subjects
 from canopsis.core.notifications.messages.context import MessageContext, PastProblem
@@ -115,12 +116,13 @@ def test_a_digest_of_past_problems_does_not_read_as_a_current_outage():
     assert digest.subject == "2 problems ended before anybody was notified"
 
 
-def test_a_digest_names_the_related_alarms_of_a_past_problem():
+@pytest.mark.parametrize(("count", "ending"), [(2, "b disk, c disk"), (5, "b disk, c disk and 3 more")])
+def test_a_digest_names_or_counts_the_related_alarms_of_a_past_problem(count, ending):
     context = msgspec.to_builtins(MessageContext(occasion="problem", past=PastProblem(2, 1200)))
-    group = {"alarms": 2, "hosts": 2, "burning": 0, "state": 0, "by": "field", "detail": ""}
+    group = {"alarms": count, "hosts": 2, "burning": 0, "state": 0, "by": "field", "detail": ""}
     behind = [{"component": host, "resource": "disk", "state": 0} for host in "bc"]
     past = alarm("a", "disk", "opened", "resolve", state=0, context=context, followers=group, behind=behind)
-    assert build_digest([past, alarm("d", "load", "opened")]).details[-1].endswith(". Related: b disk, c disk")
+    assert build_digest([past, alarm("d", "load", "opened")]).details[-1].endswith(f". Related: {ending}")
 
 
 def test_digest_lists_its_messages_and_is_not_a_resolution_or_a_test():
