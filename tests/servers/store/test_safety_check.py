@@ -262,14 +262,14 @@ def test_each_alert_that_no_page_has_named_is_listed_until_it_is_muted_or_ends(s
     assert site.listed_alerts() == {}
 
 
-def test_an_alert_that_is_back_after_a_short_recovery_keeps_its_page(site):
+def test_an_alert_that_is_back_after_a_short_recovery_is_paged_again_and_not_listed(site):
     site.fire("disk")
     site.fire("lag")
     assert site.minutes(12) == ["first web opened"]
     site.fire("lag", 0)
     site.minutes(1)
     site.fire("lag")
-    assert (site.minutes(17), site.listed_alerts()) == ([], {})
+    assert (site.minutes(17), site.listed_alerts()) == (["first web reminder"], {})
 
 
 def test_a_similar_alarm_needs_a_delivered_page_that_names_or_counts_it(site):
