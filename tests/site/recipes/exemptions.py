@@ -156,7 +156,7 @@ EXEMPTIONS = {
         ),
     ],
     "docs/paging-guarantee.md": [
-        Exemption("python -m tests.paging_simulator", "It repeats a measurement of 3,000 days. The tests play a few."),
+        Exemption("python -m tests.paging_simulator", "It plays thousands of days. The tests play a few."),
     ],
     "docs/production.md": [
         Exemption("ssh-keygen", _NEEDS_SSH, count=3),
