@@ -39,7 +39,10 @@ class ReadStatus(msgspec.Struct, frozen=True):
 
 
 class VanishedAlert(msgspec.Struct, frozen=True):
-    """An alert that Canopsis ended at ``at`` because Alertmanager no longer had it, with its entity and its group."""
+    """An alert that Canopsis ended at ``at``, because Alertmanager no longer listed it.
+
+    Its entity and its group are stored so that it gets the same ones if it returns.
+    """
 
     labels: str
     replica: str

@@ -21,7 +21,10 @@ class ListedSilences[T]:
         self._listing: _Listing[T] | None = None
 
     def get(self, version: int, now: float, build: Callable[[], tuple[Sequence[T], float]]) -> Sequence[T]:
-        """Return the silences for a version of the windows. ``build`` returns them, and when time will change them."""
+        """Return the cached silences, or call ``build`` if the windows have changed or the list has expired.
+
+        ``build`` returns the silences and the time at which that list expires.
+        """
         listing = self._listing
         if listing is not None and listing.version == version and listing.since <= now < listing.until:
             return listing.silences

@@ -72,7 +72,8 @@ class _ConversionCache:
     def put(self, key: int, conversion: _Conversion) -> None:
         earlier = self.by_key.get(key)
         size = self._size + conversion.size - (0 if earlier is None else earlier.size)
-        # Prometheus repeats its alerts in turn. With too many for the cache, dropping the oldest would leave no hit.
+        # A full cache keeps its entries. Prometheus repeats its alerts in the same order, so evicting the oldest entry
+        # would always remove the one that is needed next.
         if size <= MAX_CACHED_BYTES and conversion.size <= _MAX_CACHED_ALERT:
             self.by_key[key], self._size = conversion, size
 

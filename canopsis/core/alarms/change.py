@@ -31,7 +31,10 @@ WITH_CAUSE = "with_cause"
 """The extra field that marks an action as applied to an alarm's whole group, not to that alarm specifically."""
 
 PAGED_FOR_ALL = "paged_for_all"
-"""The extra field of an action from a page that was sent for all the alarm's alerts. It counts as one on each."""
+"""The extra field that marks an action from a page which was sent for every alert of the alarm.
+
+Such an action mutes each alert completely. Without it, the recipients of other rules still get one page.
+"""
 
 ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 

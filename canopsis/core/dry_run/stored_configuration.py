@@ -111,7 +111,7 @@ class StoredConfiguration:
         return self._parse_usable(kind, draft.apply(kind.name, self.documents.get(kind.name, {})))
 
     def get_recipients(self, draft: ConfigDraft) -> Recipients:
-        """Return the recipients, with a draft applied."""
+        """Return the recipients as they would be if the draft were saved."""
         recipients = {kind: dict(items) for kind, items in self._recipients.items()}
         for kind in directory.KINDS:
             for item_id in (item_id for own_kind, item_id in draft.items if own_kind == kind.name):

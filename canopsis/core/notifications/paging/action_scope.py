@@ -110,7 +110,7 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     is_named = problem.alert_id in named and problem.timeline.began_at <= page.at
     page_id = page.page_id or page.id
     covers = [cover for cover in problem.covers if (cover.page.entry.page_id or cover.page.entry.id) == page_id]
-    # A follower keeps the escalation of its group when it leaves that.
+    # A page about a cause still covers a follower that it counted, even if the follower has left the group.
     joined_at = next((stay.start for stay in problem.stays if stay.cause is about), NEVER)
     was_counted = max(joined_at, problem.timeline.began_at) <= page.at and any(cover.claim for cover in covers)
     if not is_named and not was_counted and about not in (problem.member, problem.cause):
@@ -130,7 +130,7 @@ def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decisio
     claim = find_own_claim(problem, page.claims, decision.group)
     if claim is None:
         return False
-    # After an edit of the rule, an alert that it has matched only since the page may have other recipients.
+    # If the rule was edited after the page, an alert that began to match later may have other recipients.
     was_matched = max(problem.timeline.began_at, problem.matched_at) <= page.at
     return was_matched or is_responsible or claim.signature == problem.rule.act.signature
 

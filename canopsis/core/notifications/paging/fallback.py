@@ -69,7 +69,7 @@ class Fallback:
         own = (cover.page for cover in problem.covers if cover.is_current and cover.is_severe and cover.claim)
         sent = [page for page in own if page.entry.destination != NO_DESTINATION]
         if not escalation.counting:
-            # Its fallback may have been tried before another rule came to have a page on its way.
+            # Count from the first attempt to reach the fallback. A later page by another rule does not reset that.
             attempts = [page.entry.at for page in sent if page.has_failed or page.entry.occasion == "fallback"]
         elif not any(page.is_delivered for page in sent):
             # The attempts of an earlier step or shift count too.

@@ -68,7 +68,10 @@ def merge_pages(escalations: Sequence[Escalation], group: Group) -> Iterator[Out
 
 
 def _is_counted_with_cause(debt: tuple[Escalation, OwedPage], debts: Mapping[tuple[str, str], Debts]) -> bool:
-    """Whether a first page is for followers with their own escalation, whose cause pages the same destination now."""
+    """Whether a first page about followers is needless, because their cause pages the same destination now.
+
+    This applies to followers that keep their own escalation. The page about the cause counts them.
+    """
     escalation, owed = debt
     if escalation.goal is not Goal.RESPONSE or owed.occasion not in ("problem", "handover"):
         return False

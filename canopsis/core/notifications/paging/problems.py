@@ -251,7 +251,7 @@ def _keeps_own_escalation(problem: Problem, stay: Stay, group: Group) -> bool:
         return False
     same_rule = (other for other in member.alarm.timelines if other.rule == timeline.rule)
     began_at = min(other.began_at for other in same_rule if timeline.began_at <= other.ends_at)
-    # An alarm that has recovered, and has failed again together with its cause, follows that.
+    # Only the present failure counts, so an alarm that recovered and returned with its cause is not older than it.
     failing_since = max(began_at, member.find_last_failure(stay.start))
     lead = stay.cause.find_last_failure(stay.start) - failing_since
     return began_at <= paged_at and lead > max(INDEPENDENT_LEAD, problem.rule.act.after)
@@ -338,7 +338,7 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
 
 
 def _find_removal(follower: Member, mute: Mute) -> float:
-    """Return when a person removed, from a follower alone, the acknowledgement that it got with its cause."""
+    """Return when a person removed the acknowledgement that a follower inherited from its cause, or NEVER."""
     for happening in follower.history.happenings if mute.reason == "acknowledged" else ():
         is_removal = any(step["type"] == "ackremove" and step["author"] != SYSTEM for step in happening.steps)
         if is_removal and mute.at < happening.at:
@@ -477,7 +477,7 @@ def _find_about(problem: Problem, stay: Stay, group: Group) -> Iterator[Cover]:
 
 
 def _find_counting_pages(problem: Problem, stay: Stay, group: Group) -> list[Cover]:
-    """Return the pages about a cause to those who have none about a follower that keeps its own escalation.
+    """Return the pages about a cause that also serve as the first page about an older follower.
 
     They count it among the related alarms, so it needs no first page of its own.
     """

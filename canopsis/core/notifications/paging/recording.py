@@ -381,7 +381,10 @@ def _list_rules(span: AlertSpan) -> set[str]:
 
 
 def _replace_last_span(alert: AlertHistory, span: AlertSpan) -> AlertHistory:
-    """The earlier spans of the same failure get its rules too, so that the pages about those still count."""
+    """Replace the last span after an edit of the rules.
+
+    Newly matching rules are also added to the earlier spans of the same problem, so that its earlier pages still count.
+    """
     spans = [*alert.spans[:-1], span]
     added = _list_rules(span) - _list_rules(alert.spans[-1])
     for index, other in reversed(list(enumerate(alert.spans[:-1]))):
@@ -494,7 +497,7 @@ def _record_phase(
 
 
 def _is_on_whole_alarm(event: Event | None) -> bool:
-    """After any other event, a new mark of the alarm only shows that each of its firing alerts has one."""
+    """Whether an event is an action on the whole alarm, as opposed to a check or an action on one alert."""
     if isinstance(event, AlertAction) and (event.alert_fingerprint or event.extra.get(OWN_ALERT_ONLY)):
         return False
     return isinstance(event, Action) and not isinstance(event, Resolve | AlertsEnd)

@@ -94,7 +94,7 @@ class Timeline:
 
     @property
     def is_back_from_ok(self) -> bool:
-        """Whether the alert had recovered in its last break, and was not only in a milder state."""
+        """Whether the alert was OK between its last two failures, as opposed to only being in a milder state."""
         if len(self.failures) < 2:
             return False
         before, last = self.failures[-2:]

@@ -116,7 +116,7 @@ def _list_waits(problem: Problem, group: Group) -> Iterator[Verdict]:
     yield from (Verdict("recovering", until=stay.end) for stay in _list_recoveries(problem))
     if problem.stay is not None and problem.stay.recovered_at == NEVER:
         yield _wait_for_cause(problem, problem.stay)
-    # If its mute ended during a break, it is ready as soon as it returns, and grouping has not seen that yet.
+    # An alert whose mute ended while it was OK is due as soon as it returns. Give grouping time to see the return.
     if problem.timeline.returned_at > ready_at and (wait := _wait_after_return(problem, group)):
         yield wait
     yield from _wait_for_grouping(problem, group)

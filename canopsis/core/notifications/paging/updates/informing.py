@@ -12,7 +12,7 @@ from canopsis.core.notifications.recipients.directory import is_ladder
 
 
 def inform_teams_of_followers(updater: Updater) -> Iterator[OutgoingMessage]:
-    """Send one message about a cause to those who are not paged for its followers, where it wakes nobody."""
+    """Inform the teams of a cause's followers once, by mail or chat, if a rule does not page them."""
     spared = [
         problem
         for problem in updater.problems

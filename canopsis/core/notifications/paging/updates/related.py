@@ -8,7 +8,7 @@ from canopsis.core.notifications.paging.updates.updater import Updater
 
 
 def list_ended_alerts(updater: Updater, member: Member, subscriber: Subscriber) -> list[AlertHistory]:
-    """Return the alerts that a destination was paged for, if all have ended while the alarm's others still fire."""
+    """Return the alerts that a destination was paged for, if they have all ended but the alarm still has others."""
     if len(member.history.alerts) < 2 or not member.state or not member.is_open:
         return []
     mentions = (entry.mentions.get(member.alarm.entity_id, {}) for entry in subscriber.thread)
@@ -21,7 +21,10 @@ def list_ended_alerts(updater: Updater, member: Member, subscriber: Subscriber) 
 
 
 def stands_for_failing_alarm(updater: Updater, member: Member, subscriber: Subscriber) -> bool:
-    """Whether a page about this alarm is a destination's latest news of another alarm that still fails."""
+    """Whether a page about this alarm also named another alarm, which still fails and has had no later page.
+
+    A resolution must wait then, or the destination would think that both alarms have ended.
+    """
     group, name = updater.group, subscriber.destination.name
     for entry in group.log.find_thread(member.history.id, name):
         for entity_id in entry.mentions.keys() - {member.alarm.entity_id}:

@@ -69,7 +69,10 @@ def report_ended_alerts(
 
 
 def _log_shared_resolutions(updater: Updater, subscriber: Subscriber, rule_id: str) -> Iterator[OutgoingMessage]:
-    """Log a resolution for each similar alarm that it reports as cleared, so that a return is paged again."""
+    """Write a log entry for each similar alarm that this resolution also lists as cleared.
+
+    Without that entry, the alarm would count as already paged if it failed again.
+    """
     name = subscriber.destination.name
     if _tracks_each_alarm(updater, subscriber):
         return

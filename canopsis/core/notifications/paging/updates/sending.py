@@ -60,7 +60,7 @@ def send_update(
         if (destination.name, happening.event_id) in updater.sent:
             return
         updater.sent.add((destination.name, happening.event_id))
-        # Later happenings, and a change of state, still need their own message.
+        # Log the revision and the state as of this action, so that later actions and states are still reported.
         entry.event_id, entry.rev = happening.event_id, happening.rev
         if FLAPS not in words:
             entry.state, entry.group_state = subscriber.last.state, subscriber.last.group_state

@@ -71,6 +71,6 @@ def _concerns_state(updater: Updater, rule: CompiledRule, subscriber: Subscriber
 
 
 def _is_resolution_enough(updater: Updater) -> bool:
-    """Whether an OK needs no message, because its resolution comes soon, or is that of its similar alerts too."""
+    """Whether to skip the message about an OK: the resolution follows soon, or its group shares one later."""
     recovered_at = max((alert.spans[-1].at for alert in updater.history.alerts), default=0.0)
     return bool(updater.member.phase.similar) or not updater.group.has_passed(recovered_at + RESOLUTION_WAIT)

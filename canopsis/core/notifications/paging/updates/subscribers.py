@@ -114,7 +114,7 @@ def is_responsible(updater: Updater, subscriber: Subscriber, timeline: Timeline)
 def find_teams_of_followers(
     updater: Updater, problems: Iterable[Problem]
 ) -> dict[str, tuple[Destination, list[Problem]]]:
-    """Return whom the first step of their rules names for some problems, each with their own problems."""
+    """Return the recipients of the first step for some problems, each with the problems that concern them."""
     recipients: dict[str, tuple[Destination, list[Problem]]] = {}
     for problem in problems:
         audience = updater.directory.audience(problem.rule.rule.to, problem.owners, updater.group.now)
