@@ -32,7 +32,7 @@ PAGED
 """
 
 
-def test_a_page_is_divided_into_files_and_commands_with_their_outputs():
+def test_a_manual_page_is_parsed_into_files_commands_and_expected_outputs():
     assert read_steps(EXAMPLE) == [
         File("rules.yml", "id: a\n"),
         Command("""post events '{"a": 1,\n  "b": 2}'     # it's sent""", 7, response='202 {"total":1}'),
@@ -57,7 +57,7 @@ def test_an_exemption_covers_only_one_command_so_that_a_new_one_is_run():
 
 
 @pytest.mark.parametrize("page", EXEMPTIONS)
-def test_each_exemption_has_its_commands_and_the_test_that_it_names(page):
+def test_each_exemption_refers_to_existing_commands_and_an_existing_test(page):
     assign_exemptions(read_steps((ROOT / page).read_text()), EXEMPTIONS[page])
     for exemption in EXEMPTIONS[page]:
         if not isinstance(exemption.reason, str):

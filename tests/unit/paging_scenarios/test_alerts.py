@@ -3225,7 +3225,7 @@ def test_chat_room_of_two_teams_learns_of_an_alert_once():
     )
 
 
-def test_acknowledgement_by_a_source_does_not_reset_the_steps_of_an_alert_in_a_break():
+def test_briefly_recovered_alert_keeps_its_escalation_step_when_a_source_acknowledges_another():
     assert_guarantee_holds(
         Report(
             at("04:19:41.4"), "sw2-h0/app0", CRITICAL, key="alert2", format="pagerduty", labels={"severity": "error"}

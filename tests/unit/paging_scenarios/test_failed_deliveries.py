@@ -426,7 +426,7 @@ def test_link_does_not_cover_a_listed_alert_that_fell_to_the_same_person_as_the_
     )
 
 
-def test_alerts_of_a_follower_that_end_add_no_pages_behind_one_that_is_queued():
+def test_no_further_page_is_queued_when_alerts_of_a_follower_end_before_delivery():
     assert_guarantee_holds(
         Outage(at("05:48:45"), at("06:12:18"), "ops-chat", False),
         Report(
