@@ -20,6 +20,8 @@ from tests.support.web import ROLES, WebResponse, key_of, violations
 
 _SETTINGS = WebSettings(secret="a secret", services=frozenset(SERVICES))
 
+_ID_NUMBERS = itertools.count()
+"""Tests share a database, and a replay's thread can outlive its test, so no two tests may get the same id."""
 
 _APPLICATIONS: list[Flask] = []
 """Building one takes long, so later tests only attach their own site to the first."""
@@ -37,8 +39,7 @@ class Clocked:
         self.db, self.now = db, now
         # All collections and indexes would take most of a test's time.
         db[rules.COLLECTION].create_indexes(list(rules.INDEXES))
-        numbers = itertools.count()
-        backend = Backend(database, broker, lambda: self.now, lambda: f"id{next(numbers)}")
+        backend = Backend(database, broker, lambda: self.now, lambda: f"id{next(_ID_NUMBERS):08}")
         if not _APPLICATIONS:
             _APPLICATIONS.append(build_app(_SETTINGS, backend))
         [app] = _APPLICATIONS
