@@ -106,33 +106,48 @@ def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: C
 
 
 def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decision: Decision) -> bool:
-    named = page.mentions.get(problem.member.alarm.entity_id, {})
-    is_named = problem.alert_id in named and problem.timeline.began_at <= page.at
+    """Whether a page is about a problem, and comes from the problem's escalation."""
     page_id = page.page_id or page.id
     covers = [cover for cover in problem.covers if (cover.page.entry.page_id or cover.page.entry.id) == page_id]
     # A page about a cause still covers a follower that it counted, even if the follower has left the group.
     joined_at = next((stay.start for stay in problem.stays if stay.cause is about), NEVER)
     was_counted = max(joined_at, problem.timeline.began_at) <= page.at and any(cover.claim for cover in covers)
-    if not is_named and not was_counted and about not in (problem.member, problem.cause):
+    is_about_problem = was_counted or _is_named(problem, page) or about in (problem.member, problem.cause)
+    if not is_about_problem or _was_listed_as_snoozed(problem, page):
         return False
-    # A page also lists the alerts that a person had already snoozed. A shorter snooze must not replace theirs.
-    was_for_others = is_named and not named[problem.alert_id].claims and any(other.claims for other in named.values())
-    if was_for_others and problem.mute is not None and problem.mute.reason == "snoozed" and problem.mute.at < page.at:
-        return False
-    # One page can serve several rules, also one that fell due a moment after it was sent.
-    escalations = (each for each in decision.escalations if problem in each.covered_problems)
-    is_responsible = any(
-        page.destination in each.responsible and (page.destination not in each.fallback or page.rule == each.rule_id)
-        for each in escalations
-    )
-    if covers and is_responsible:
-        return True
+
+    is_responsible = _is_responsible(problem, page, decision)
     claim = find_own_claim(problem, page.claims, decision.group)
     if claim is None:
-        return False
+        # One page can serve several rules, also one that fell due a moment after it was sent.
+        return bool(covers) and is_responsible
     # If the rule was edited after the page, an alert that began to match later may have other recipients.
     was_matched = max(problem.timeline.began_at, problem.matched_at) <= page.at
     return was_matched or is_responsible or claim.signature == problem.rule.act.signature
+
+
+def _is_named(problem: Problem, page: LogEntry) -> bool:
+    mentions = page.mentions.get(problem.member.alarm.entity_id, {})
+    return problem.alert_id in mentions and problem.timeline.began_at <= page.at
+
+
+def _was_listed_as_snoozed(problem: Problem, page: LogEntry) -> bool:
+    """Whether a page for other alerts also listed one that was snoozed. A shorter snooze must not replace that one."""
+    mute = problem.mute
+    was_snoozed = mute is not None and mute.reason == "snoozed" and mute.at < page.at
+    if not was_snoozed or not _is_named(problem, page):
+        return False
+    mentions = page.mentions[problem.member.alarm.entity_id]
+    return not mentions[problem.alert_id].claims and any(other.claims for other in mentions.values())
+
+
+def _is_responsible(problem: Problem, page: LogEntry, decision: Decision) -> bool:
+    """Whether the page's destination answers for a problem now. The fallback does so only under the page's own rule."""
+    for escalation in decision.escalations:
+        is_recipient = problem in escalation.covered_problems and page.destination in escalation.responsible
+        if is_recipient and (page.destination not in escalation.fallback or page.rule == escalation.rule_id):
+            return True
+    return False
 
 
 def keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:
