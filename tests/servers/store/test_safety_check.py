@@ -272,6 +272,17 @@ def test_an_alert_that_is_back_after_a_short_recovery_is_paged_again_and_not_lis
     assert (site.minutes(17), site.listed_alerts()) == (["first web reminder"], {})
 
 
+def test_the_page_from_before_a_short_recovery_still_counts_for_the_alert(site):
+    site.fire("disk")
+    site.fire("lag")
+    assert site.minutes(12) == ["first web opened"]
+    site.fire("lag", 0)
+    site.minutes(1)
+    site.is_losing = True
+    site.fire("lag")
+    assert (site.minutes(17), site.listed_alerts()) == ([], {})
+
+
 def test_a_similar_alarm_needs_a_delivered_page_that_names_or_counts_it(site):
     site.set_fallback()
     site.save("grouping-rule", "disks", by="field", pattern={"connector": "icinga"}, same=["resource"])
