@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.alarms.paging_history import NEVER, Happening, Mute
+from canopsis.core.notifications.happenings import is_ack_removal
 from canopsis.core.notifications.paging.group import Group, Member, Stay
 from canopsis.core.notifications.paging.hours import find_last_hours
 from canopsis.core.notifications.paging.log import Claim, Page
@@ -339,11 +339,10 @@ def _inherit_mutes(problem: Problem, stay: Stay) -> Iterator[MutePeriod]:
 
 def _find_removal(follower: Member, mute: Mute) -> float:
     """Return when a person removed the acknowledgement that a follower inherited from its cause, or NEVER."""
-    for happening in follower.history.happenings if mute.reason == "acknowledged" else ():
-        is_removal = any(step["type"] == "ackremove" and step["author"] != SYSTEM for step in happening.steps)
-        if is_removal and mute.at < happening.at:
-            return happening.at
-    return NEVER
+    if mute.reason != "acknowledged":
+        return NEVER
+    removals = (happening.at for happening in follower.history.happenings if is_ack_removal(happening))
+    return next((at for at in removals if mute.at < at), NEVER)
 
 
 def _find_ready_time(problem: Problem, group: Group) -> None:

@@ -34,7 +34,14 @@ from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.maintenance.maintenance_window import Windows, find_covering_window
 from canopsis.core.matching.pattern import fields_in, paths_in, reader
-from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, STATE_WORDS, happened
+from canopsis.core.notifications.happenings import (
+    HAPPENINGS,
+    PROBLEM_WORDS,
+    RESOLVED,
+    STATE_WORDS,
+    happened,
+    is_ack_removal,
+)
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
 from canopsis.core.notifications.paging.timelines import fold_old_spans
 from canopsis.core.notifications.recipients.directory import owners_of
@@ -504,9 +511,15 @@ def _is_on_whole_alarm(event: Event | None) -> bool:
 
 
 def _append_happening(happenings: tuple[Happening, ...], new: Happening) -> tuple[Happening, ...]:
-    """Keep the newest, and beyond them the pages by hand with the mutes that have ended those."""
+    """Keep the newest happenings, and the older ones that still decide who is paged.
+
+    Those are the pages by hand, the mutes that have ended such pages, and the last removal of an acknowledgement.
+    """
     happenings = (*happenings, new)
-    lasting = [happening for happening in happenings[:-MAX_HAPPENINGS] if happening.request or happening.mute]
+    older = happenings[:-MAX_HAPPENINGS]
+    lasting = [happening for happening in older if happening.request or happening.mute]
     while lasting and not lasting[0].request:
         del lasting[0]
-    return (*lasting[-MAX_REQUESTS:], *happenings[-MAX_HAPPENINGS:])
+    last_removal = [happening for happening in older if is_ack_removal(happening)][-1:]
+    kept = {happening.rev for happening in (*lasting[-MAX_REQUESTS:], *last_removal)}
+    return (*(happening for happening in older if happening.rev in kept), *happenings[-MAX_HAPPENINGS:])
