@@ -31,6 +31,7 @@ from canopsis.core.alarms.marks import PROBLEM_ENDED
 from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
 from canopsis.core.alarms.paging_history import AlertHistory
 from canopsis.core.event_types.ack import Ack
+from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Action, Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, fields_of
@@ -95,7 +96,8 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
     ``before`` is the alarm before the change, or None for a new alarm.
     """
     alarm = change.alarm
-    outlived = _find_outlived_acks(alarm, around.rules, now) if alarm.paging and type(event) is Check else ()
+    sets_state = type(event) is Check or type(event) is ChangeState
+    outlived = _find_outlived_acks(event, alarm, around.rules, now) if alarm.paging and sets_state else ()
     if _has_no_context(alarm, around) and type(event) is not Ack and not outlived:
         return change
     draft = Draft.going_on(event, change, now)
@@ -131,7 +133,7 @@ def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
     return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
 
 
-def _find_outlived_acks(alarm: Alarm, rules: TimingRules, now: float) -> set[str]:
+def _find_outlived_acks(event: Event, alarm: Alarm, rules: TimingRules, now: float) -> set[str]:
     """Return the ids of the acknowledged alerts that are worse again, after their problem ended in a milder state."""
     if alarm.paging is None or rules.outlived_problem is None or not alarm.has_mark("ack"):
         return set()
@@ -141,9 +143,9 @@ def _find_outlived_acks(alarm: Alarm, rules: TimingRules, now: float) -> set[str
         if mark is None or mark.keep_if_worse or history is None:
             continue
         # If an operator has fixed the state, only a higher priority shows that the alert is worse again.
-        last = history.spans[-1]
+        last, state = history.spans[-1], alarm.state if type(event) is ChangeState else alert.state
         is_more_urgent = alert.priority and rank_priority(alert.priority) > last.urgency
-        if (last.state != alert.state or is_more_urgent) and rules.outlived_problem(history, mark.t, alert.state, now):
+        if (last.state != state or is_more_urgent) and rules.outlived_problem(history, mark.t, state, now):
             outlived.add(alert.id)
     return outlived
 

@@ -405,3 +405,17 @@ def test_renewed_acknowledgement_of_a_cause_covers_a_follower_whose_own_has_expi
         rules=(Rule("rule0", to=("alarm:team",), after=30, ack_timeout=1200),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_acknowledgement_of_an_ended_problem_does_not_mute_a_state_that_is_raised_by_hand():
+    assert_guarantee_holds(
+        Report(at("13:44:40.4"), "sw2-h0/app0", CRITICAL),
+        Report(at("13:45:35.6"), "sw2-h0", CRITICAL),
+        Report(at("13:46:03.8"), "sw2-h0", OK),
+        Report(at("13:46:22.5"), "sw2-h0/app0", WARNING),
+        Act(at("13:47:43.598"), "sw2-h0/app0", "ack", from_page="bob@example.org"),
+        Act(at("13:54:58.411"), "sw2-h0/app0", "changestate", state=CRITICAL),
+        rules=(Rule("varied337", to=("rota:ops",), states=(CRITICAL, UNKNOWN)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
+    )
