@@ -1676,3 +1676,27 @@ def test_business_service_pages_when_a_window_takes_it_from_a_member_that_is_bac
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
     )
+
+
+def test_crash_loop_that_has_left_its_cause_takes_its_next_step_on_time():
+    assert_guarantee_holds(
+        Report(at("17:53:05.5"), "sw1-h1", UNKNOWN),
+        Report(at("17:53:12.2"), "sw1-h1/disk", CRITICAL),
+        Report(at("17:53:21.2"), "sw1", CRITICAL),
+        Report(at("18:02:06.2"), "sw1-h1", OK),
+        Report(at("18:02:31.3"), "sw1-h1", CRITICAL),
+        Report(at("18:03:45.1"), "sw1-h1", OK),
+        Report(at("18:05:00.9"), "sw1-h1", CRITICAL),
+        Report(at("18:05:18.1"), "sw1-h1", OK),
+        Report(at("18:06:09.4"), "sw1-h1", CRITICAL),
+        Report(at("18:07:35.1"), "sw1-h1", OK),
+        Report(at("18:07:46"), "sw1-h1", CRITICAL),
+        Report(at("18:08:31.7"), "sw1-h1", OK),
+        Report(at("18:09:36.2"), "sw1-h1", CRITICAL),
+        rules=(
+            Rule("rule0", to=("rota:ops",), after=30, escalate=(Step(900, ("rota:ops/2",)),)),
+            Rule("rule1", to=("rota:ops", "ops-chat")),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
+    )

@@ -124,6 +124,17 @@ class Escalation:
         return any(page.new for page in self.owed.values())
 
     @property
+    def has_unlogged_step(self) -> bool:
+        """Whether the log lacks the present step, or has it only in the pages about a former cause.
+
+        An alarm that keeps changing soon drops its former causes from its history, and would lose the step with them.
+        """
+        if self.goal is not Goal.RESPONSE:
+            return False
+        have_left = (problem for problem in self.problems if problem.stays and problem.stay is None)
+        return self.step > self.logged_step or any(not problem.was_paged_by_name for problem in have_left)
+
+    @property
     def must_reach_person(self) -> bool:
         return self.names_people or self.rule.rule.notifier in PAGER_NOTIFIERS
 

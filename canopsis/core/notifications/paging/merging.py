@@ -37,8 +37,8 @@ def merge_pages(escalations: Sequence[Escalation], group: Group) -> Iterator[Out
     for escalation in escalations:
         for name, owed in escalation.owed.items():
             debts.setdefault((escalation.subject, name), []).append((escalation, owed))
-        has_new_step = escalation.goal is Goal.RESPONSE and escalation.step > escalation.logged_step
-        if has_new_step and all(owed.continues for owed in escalation.owed.values()) and escalation.rule.rule.to:
+        has_no_new_page = all(owed.continues for owed in escalation.owed.values())
+        if has_no_new_page and escalation.rule.rule.to and escalation.has_unlogged_step:
             yield _PageBuilder([(escalation, OwedPage(_NOBODY, "escalation"))], (), group).build()
 
     continued: dict[Page, tuple[Escalation, OwedPage, list[Escalation]]] = {}
