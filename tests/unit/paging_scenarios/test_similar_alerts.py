@@ -12,6 +12,7 @@ from tests.paging_simulator.scenario import (
     Outage,
     Override,
     PageByHand,
+    Repair,
     Report,
     Rota,
     Rule,
@@ -425,4 +426,50 @@ def test_wait_for_a_summary_does_not_delay_the_step_after_an_acknowledged_handov
         ),
         groups_bursts=True,
         ladders={"carol": (Channel("carol-sms", after=60), Channel("carol-call", after=240))},
+    )
+
+
+def test_alert_that_waited_for_a_repair_does_not_wait_again_after_the_summary_of_another_rule():
+    assert_guarantee_holds(
+        Report(
+            at("17:34:38"),
+            "sw1-h1/pod",
+            WARNING,
+            key="alert101",
+            format="alertmanager",
+            replica="b",
+            team="dba",
+            labels={"severity": "warning"},
+            started=at("17:34:38"),
+        ),
+        Report(
+            at("17:34:46.5"),
+            "sw2-h0/pod",
+            CRITICAL,
+            key="alert103",
+            format="alertmanager",
+            team="dba",
+            labels={"severity": "critical"},
+            started=at("17:34:46.5"),
+        ),
+        Repair(at("17:34:46.5"), "sw2-h0/pod", at("17:37:46.5"), "succeeded", at("17:44:46.5")),
+        Report(
+            at("17:37:09.8"),
+            "sw1-h1/pod",
+            CRITICAL,
+            key="alert102",
+            format="alertmanager",
+            replica="a",
+            team="dba",
+            labels={"severity": "critical", "priority": "P1"},
+            started=at("17:37:09.8"),
+        ),
+        rules=(
+            Rule("rule0", to=("alarm:team",)),
+            Rule("rule1", to=("rota:ops",), states=(CRITICAL, UNKNOWN), after=30),
+        ),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"), Host("sw2-h0", parent="sw2", team="dba")),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave",), 43200)),
+        fallback=("contact:boss",),
+        groups_bursts=True,
     )

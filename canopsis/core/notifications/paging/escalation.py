@@ -456,17 +456,19 @@ class Escalation:
         if self.goal is not Goal.REPORT:
             # Other pages, such as reminders, would have named a similar alert that had joined before them.
             waits_after_any = self.subject == head.similar
-            earlier = [
-                page
-                for page in earlier
-                if page.entry.occasion in ("new_alerts", "new_followers")
-                or (waits_after_any and page.entry.at <= ready_at)
-            ]
+            earlier = [page for page in earlier if self._delays_summary(page.entry, ready_at, waits_after_any)]
         if not earlier:
             return self._now
         last_at = earlier[-1].entry.at
         # Many alerts can have used up their time, and must not get a page each.
         return min(last_at + SUMMARY_INTERVAL, max(ready_at + MAX_SUMMARY_WAIT, last_at + DUPLICATE_WINDOW))
+
+    def _delays_summary(self, entry: LogEntry, ready_at: float, waits_after_any: bool) -> bool:
+        is_summary = entry.occasion in ("new_alerts", "new_followers")
+        if entry.at <= ready_at:
+            return is_summary or waits_after_any
+        # The summary of another rule has left out the problems that were due, and must not make them wait again.
+        return is_summary and any(claim.rule == self.rule_id for claim in entry.claims)
 
     def _find_repeat_occasion(self, name: str, known: Sequence[Problem], step: int) -> Occasion | None:
         """Return why to page a destination again about problems that it knows of, or None."""
