@@ -154,13 +154,16 @@ class CauseGraph:
         dirty = {name for name in dirty if self._may_have_links(name)}
         edges = self._find_direct_edges(dirty, now)
         renamed = self._regroup_similar(dirty, edges)
-        links_to_heads = (
-            edge for name, new in edges.items() if new != self._edges.get(name) for edge in (new, self._edges.get(name))
-        )
-        heads = {edge.to for edge in links_to_heads if edge is not None and edge.by == "field"}
-        moved = {name for name, edge in edges.items() if self._set_edge(name, edge)}
-        # An alarm that comes to head similar ones, or stops, changes the key of its own followers.
-        return self._update_memberships(self._with_descendants(dirty | moved | heads | renamed))
+        moved = {name for name, edge in edges.items() if edge != self._edges.get(name)}
+        old_and_new = (edge for name in moved for edge in (self._edges.get(name), edges[name]))
+        heads = {head for edge in old_and_new for head in _similar_head_ids(edge)}
+        had_members = {head: head in self._similar_children for head in heads}
+        for name in moved:
+            self._set_edge(name, edges[name])
+        # An alarm that comes to head similar ones, or stops, changes the key of its own followers. Any other head only
+        # needs a new count, so one more member does not cost as much as the whole group.
+        switched = {head for head in heads if had_members[head] != (head in self._similar_children)}
+        return self._update_memberships(heads | self._with_descendants(dirty | moved | switched | renamed))
 
     def _may_have_links(self, name: str) -> bool:
         """Return whether an alarm is grouped with others or could be. If not, regrouping can skip it."""
@@ -224,17 +227,14 @@ class CauseGraph:
         if old is None or new is None:
             self._dirty |= self._members[name]
 
-    def _set_edge(self, name: str, edge: Edge | None) -> bool:
+    def _set_edge(self, name: str, edge: Edge | None) -> None:
         old = self._edges.get(name)
-        if old == edge:
-            return False
         if edge is None:
             del self._edges[name]
         else:
             self._edges[name] = edge
         self._children.move(name, (old.to,) if old else (), (edge.to,) if edge else ())
         self._similar_children.move(name, _similar_head_ids(old), _similar_head_ids(edge))
-        return True
 
     def _find_direct_edges(self, dirty: set[str], now: float) -> dict[str, Edge | None]:
         best = cache(self._best_cause)
@@ -329,7 +329,7 @@ class CauseGraph:
         while unvisited:
             keys |= unvisited
             nodes = (self.nodes[name] for key in unvisited for name in self._shares[key])
-            unvisited = {key for node in nodes for key in node.shares} - keys
+            unvisited = {key for node in nodes if len(node.shares) > 1 for key in node.shares} - keys
         return keys
 
     def _get_stored_similar_key(self, name: str) -> str:

@@ -6,6 +6,7 @@ import pytest
 
 from canopsis.core.alarms.alarm import GroupTitle
 from canopsis.core.grouping.default_rules import DEFAULT_RULES
+from canopsis.core.grouping.follower_counts import FollowerCounts
 from canopsis.core.rules.rule import document_of
 from tests.unit.core.grouping.test_causes import POLLER, Scenario, assert_active_alarms_are_listed
 from tests.unit.core.grouping.test_labels import labelled
@@ -173,3 +174,19 @@ def test_alerts_with_one_key_share_one_line_and_a_reload_changes_nothing(seed):
         active = {name for name, alarm in scenario.alarms.items() if alarm["state"]}
         reloaded = scenario.read_again().standing
         assert [reloaded.get(name) for name in active] == [scenario.causes.standing.get(name) for name in active]
+
+
+def test_one_more_member_does_not_recompute_the_others(monkeypatch):
+    scenario, recomputed = Scenario(*DEFAULTS), []
+    for number in range(50):
+        fire(scenario, f"h{number}/PodDown")
+    [head] = scenario.groups()
+    update = FollowerCounts.update
+
+    def record(counts, name, *arguments):
+        recomputed.append(name)
+        update(counts, name, *arguments)
+
+    monkeypatch.setattr(FollowerCounts, "update", record)
+    fire(scenario, "new/PodDown")
+    assert (set(recomputed), title(scenario).count) == ({head, "new/PodDown"}, 51)
