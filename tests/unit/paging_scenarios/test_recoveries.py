@@ -545,3 +545,22 @@ def test_wait_after_a_recovery_does_not_delay_the_step_after_an_update_about_the
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
     )
+
+
+def test_alert_that_ended_under_a_younger_cause_is_not_reported_when_that_cause_is_resolved():
+    assert_guarantee_holds(
+        Report(
+            at("08:21:18.6"), "sw1-h1/app0", CRITICAL, key="alert2", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("08:21:27.6"), "sw1-h1/app0", WARNING, key="alert4", team="web"),
+        Report(
+            at("08:22:27.3"), "sw1-h1/app0", CRITICAL, key="alert3", format="pagerduty", labels={"severity": "critical"}
+        ),
+        Report(at("08:22:55.2"), "sw1-h1", CRITICAL),
+        Report(at("08:27:46.4"), "sw1-h1/app0", OK, key="alert3", format="pagerduty", labels={"severity": "critical"}),
+        Report(at("08:32:19.6"), "sw1-h1", OK),
+        Report(at("08:34:00.5"), "sw1-h1/app0", OK, key="alert2", format="pagerduty", labels={"severity": "critical"}),
+        Report(at("08:34:01.5"), "sw1-h1/app0", OK, key="alert4", team="web"),
+        rules=(Rule("varied44", to=("pager",)),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )

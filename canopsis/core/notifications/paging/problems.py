@@ -187,9 +187,12 @@ def find_problems(member: Member, group: Group) -> Iterator[Problem]:
             *_find_mentions(problem, group),
             *(c for stay in stays for c in _find_about(problem, stay, group)),
         ]
-        if member.stays and member.phase.cause and _keeps_own_escalation(problem, member.stays[-1], group):
-            problem.listed_under = member.stays[-1].cause
-            problem.covers += _find_counting_pages(problem, member.stays[-1], group)
+        for stay in member.stays[-1:]:
+            # A problem that ended while it was listed under the cause stays covered, or it would be reported as past.
+            is_listed = bool(member.phase.cause)
+            if (is_listed or timeline.break_at <= stay.left_at) and _keeps_own_escalation(problem, stay, group):
+                problem.listed_under = stay.cause if is_listed else None
+                problem.covers += _find_counting_pages(problem, stay, group)
         yield problem
 
 
