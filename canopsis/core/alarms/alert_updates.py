@@ -349,14 +349,13 @@ def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
     if not alarm.recovered_snoozes and not alarm.has_mark("snooze"):
         return alerts
     snoozes = {stored.alert_id: stored.mark for stored in alarm.recovered_snoozes or ()}
-    if "snooze" not in alarm.with_cause:
-        if alarm.snooze is not None and not alarm.state and alarm.snoozed_alerts == [""]:
-            # A plain check leaves its snooze on the alarm when it recovers.
-            seen = alarm.mark_states.get("snooze", 0)
-            snoozes[""] = AlertMark(kind="snooze", state=seen, **structs.asdict(alarm.snooze))
-        firing = {alert.id for alert in alerts}
-        recovered = (alert for alert in firing_alerts(alarm) if alert.id not in firing)
-        snoozes |= {alert.id: mark for alert in recovered if (mark := alert.find_mark("snooze"))}
+    if alarm.snooze is not None and not alarm.state and alarm.snoozed_alerts == [""]:
+        # A plain check leaves its snooze on the alarm when it recovers.
+        seen = alarm.mark_states.get("snooze", 0)
+        snoozes[""] = AlertMark(kind="snooze", state=seen, **structs.asdict(alarm.snooze))
+    firing = {alert.id for alert in alerts}
+    recovered = (alert for alert in firing_alerts(alarm) if alert.id not in firing)
+    snoozes |= {alert.id: mark for alert in recovered if (mark := alert.find_mark("snooze"))}
     snoozes = {alert_id: mark for alert_id, mark in snoozes.items() if draft.t < (mark.until or 0.0)}
 
     updated = []

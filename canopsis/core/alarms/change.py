@@ -170,7 +170,7 @@ class Draft:
         )
         if name == "ack":
             self.set(ack_until_ok=False, ack_expires=None)
-        if name == "snooze" and author != SYSTEM:
+        if name == "snooze" and (author != SYSTEM or name in self.alarm.with_cause):
             self.set(recovered_snoozes=None)
         self.set(alerts=[alert.without_mark(name) for alert in self.now_has("alerts")])
         self.step(_REMOVAL_STEP_TYPES[name], author, self.now_has("state"), message)

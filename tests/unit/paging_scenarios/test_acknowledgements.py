@@ -419,3 +419,16 @@ def test_acknowledgement_of_an_ended_problem_does_not_mute_a_state_that_is_raise
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
     )
+
+
+def test_snooze_of_a_group_does_not_mute_an_alert_that_comes_back_worse():
+    assert_guarantee_holds(
+        Report(at("10:00:00"), "db1", CRITICAL),
+        Report(at("10:00:01"), "db1/app", WARNING, key="a"),
+        Report(at("10:00:02"), "db1/app", CRITICAL, key="b"),
+        Act(at("10:00:24.407"), "db1/app", "snooze", on_cause=True, with_followers=True, duration=600),
+        Report(at("10:02:00"), "db1/app", OK, key="a"),
+        Report(at("10:04:00"), "db1/app", CRITICAL, key="a"),
+        rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
+        hosts=(Host("db1", parent="sw1", team="dba"),),
+    )
