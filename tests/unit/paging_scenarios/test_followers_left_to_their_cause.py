@@ -14,6 +14,7 @@ from tests.paging_simulator.scenario import (
     Report,
     Rota,
     Rule,
+    Step,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
@@ -63,4 +64,16 @@ def test_informed_person_gets_no_resolution_in_their_next_shift():
         ladders={
             "carol": (Channel("carol-phone", states=(WARNING,)), Channel("carol-call", states=(CRITICAL, UNKNOWN)))
         },
+    )
+
+
+def test_cancelled_follower_that_opens_again_is_still_left_to_its_cause():
+    assert_guarantee_holds(
+        Report(at("05:40:28.9"), "sw2-h0/sql", CRITICAL),
+        Report(at("05:40:31.5"), "sw1-h3/http", CRITICAL),
+        Act(at("05:42:47.916"), "sw1-h3/http", "cancel"),
+        rules=(Rule("rule1", to=("contact:alice",), escalate=(Step(600, ("contact:alice", "contact:bob")),)),),
+        hosts=(Host("sw1-h3", parent="sw1", team="web"), Host("sw2-h0", parent="sw2", team="web")),
+        database="sw2-h0/sql",
+        page_followers=False,
     )

@@ -236,7 +236,9 @@ def _end_at_recovery(stay: Stay, problem: Problem) -> Stay:
     spans = alerts[timeline.alert].spans if len(alerts) > 1 else timeline.spans
     if len(spans) > 1:
         cause_began_at = stay.cause.find_last_failure(stay.end)
-        recoveries = (span.at for span in spans if not (span.state or span.is_expired or span.is_final))
+        recoveries = {span.at for span in spans if not (span.state or span.is_expired or span.is_final)}
+        # A cancelled alarm is closed without an OK.
+        recoveries -= {phase.at for phase in problem.member.history.phases if phase.is_dismissed}
         ends += [at for at in recoveries if cause_began_at < at <= timeline.failures[-1].start]
     end = min(ends, default=NEVER)
     return stay._replace(end=end, recovered_at=NEVER) if end < stay.end else stay
