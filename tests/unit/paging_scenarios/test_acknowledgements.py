@@ -432,3 +432,19 @@ def test_snooze_of_a_group_does_not_mute_an_alert_that_comes_back_worse():
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
     )
+
+
+def test_team_that_comes_on_call_gets_its_page_about_the_follower_of_an_acknowledged_cause():
+    assert_guarantee_holds(
+        Report(at("05:37:33.7"), "sw1-h1", CRITICAL),
+        Report(at("05:37:37.5"), "sw1", CRITICAL),
+        Report(at("05:37:41.8"), "core", CRITICAL),
+        Act(at("05:37:42.417"), "core", "ack", on_cause=True),
+        rules=(Rule("rule1", to=("rota:dba",), team="dba"),),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
+            Rota("dba", ("dave",), 43200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        fallback=("contact:boss", "ops-chat"),
+    )

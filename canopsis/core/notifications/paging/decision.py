@@ -9,7 +9,7 @@ from canopsis.core.notifications.paging import waits
 from canopsis.core.notifications.paging.escalation import MIN_DELIVERY_WAIT, Escalation, Goal, Reach, is_report_of
 from canopsis.core.notifications.paging.fallback import Fallback
 from canopsis.core.notifications.paging.group import Group, Holds, Member, TrackedAlarm, build_members
-from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Log, LogEntry
+from canopsis.core.notifications.paging.log import OWN_NOTIFIER, Log, LogEntry, Page
 from canopsis.core.notifications.paging.manual_pages import find_manual_escalations, list_requests
 from canopsis.core.notifications.paging.merging import merge_pages
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, number_messages
@@ -185,7 +185,8 @@ def _choose_goal(problem: Problem, by_alarm: Mapping[Member, Sequence[Problem]],
             problem.was_paged_by_name or group.is_due(problem.member, problem.ready_at)
         )
         return Goal.RESPONSE if is_due else None
-    if any(cover.is_counting and problem.was_delivered_by(cover) for cover in problem.covers):
+    reached = [cover.page for cover in problem.covers if cover.is_counting and problem.was_delivered_by(cover)]
+    if reached and not _has_team_come_on_call(problem, reached, group):
         return None
     delivered = (cover.page.entry for cover in problem.covers if cover.page.is_delivered)
     if any(entry.destination != OWN_NOTIFIER for entry in delivered) and _lacks_team(problem, group):
@@ -200,6 +201,16 @@ def _choose_goal(problem: Problem, by_alarm: Mapping[Member, Sequence[Problem]],
         is_due = problem.hours is not None and problem.due_at < problem.hours.stop and group.has_passed(problem.due_at)
         return Goal.SINGLE_PAGE if is_due else None
     return None
+
+
+def _has_team_come_on_call(problem: Problem, reached: Iterable[Page], group: Group) -> bool:
+    """Whether only the fallback has the one page of a muted problem, and its own team can now be paged."""
+    if not problem.timeline.is_failing or problem.past or any(page.entry.occasion != "fallback" for page in reached):
+        return False
+    audience = group.directory.audience(problem.rule.rule.to, problem.owners, group.now)
+    group.wake_by(audience.valid_until)
+    tried = {cover.page.entry.destination for cover in problem.covers if not cover.page.is_pending}
+    return bool(audience.counting) and tried.isdisjoint(audience.counting)
 
 
 def _has_newer_alarm(problem: Problem, group: Group) -> bool:
