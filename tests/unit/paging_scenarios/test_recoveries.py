@@ -17,6 +17,7 @@ from tests.paging_simulator.scenario import (
     Rule,
     SaveRule,
     Step,
+    Window,
 )
 from tests.unit.paging_scenarios.playing import assert_guarantee_holds, at, list_pages
 
@@ -563,4 +564,60 @@ def test_alert_that_ended_under_a_younger_cause_is_not_reported_when_that_cause_
         Report(at("08:34:01.5"), "sw1-h1/app0", OK, key="alert4", team="web"),
         rules=(Rule("varied44", to=("pager",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+    )
+
+
+def test_resolution_does_not_list_the_older_alarm_of_a_check_that_fails_again():
+    assert_guarantee_holds(
+        Window(at("07:40:11"), at("07:44:02"), host="sw1-h1"),
+        Report(at("07:40:12.8"), "sw1-h1/http", CRITICAL),
+        Report(at("07:41:02.8"), "sw1", CRITICAL),
+        Report(
+            at("07:42:00.5"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="a",
+            labels={"severity": "warning"},
+            started=at("07:42:00.5"),
+            expires=at("07:46:40.5"),
+        ),
+        Report(
+            at("08:14:40.5"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="a",
+            labels={"severity": "warning"},
+            started=at("07:42:00.5"),
+            expires=at("08:19:20.5"),
+        ),
+        Report(at("08:17:02.8"), "sw1-h1", OK),
+        Report(
+            at("08:19:31.6"),
+            "sw1-h1/app0",
+            WARNING,
+            key="alert1-1",
+            format="prometheus",
+            replica="b",
+            labels={"severity": "warning"},
+            started=at("07:42:11.6"),
+            expires=at("08:24:11.6"),
+        ),
+        Report(at("08:28:11.5"), "sw1-h1/http", OK),
+        Report(
+            at("08:29:06.3"),
+            "sw1-h1/app0",
+            CRITICAL,
+            key="alert1-2",
+            format="prometheus",
+            replica="a",
+            labels={"severity": "critical"},
+            started=at("08:29:06.3"),
+            expires=at("08:33:46.3"),
+        ),
+        rules=(Rule("rule0", to=("rota:ops",), after=30),),
+        hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )

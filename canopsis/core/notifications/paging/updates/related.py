@@ -52,7 +52,9 @@ def list_related(updater: Updater, subscriber: Subscriber) -> list[RelatedAlarm]
 
 
 def _has_ended(updater: Updater, other: Member, subscriber: Subscriber) -> bool:
-    return not other.state and not stands_for_failing_alarm(updater, other, subscriber)
+    # The group can also hold an older alarm of the same check, which says nothing about the present.
+    newest = updater.group.open_alarms.get(other.alarm.entity_id, other)
+    return not other.state and not newest.state and not stands_for_failing_alarm(updater, other, subscriber)
 
 
 def _has_outlasted(updater: Updater, other: Member) -> bool:
