@@ -5,10 +5,12 @@ from tests.paging_simulator.scenario import (
     OK,
     UNKNOWN,
     WARNING,
+    Absence,
     Act,
     DisableUser,
     Host,
     Outage,
+    Override,
     PageByHand,
     Repair,
     Report,
@@ -312,4 +314,21 @@ def test_after_the_hours_of_a_rule_the_first_on_call_can_have_become_the_second(
             Rota("ops", ("alice", "bob"), 7200),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+    )
+
+
+def test_person_in_two_steps_is_paged_when_the_state_gets_worse_and_the_next_step_waits():
+    assert_guarantee_holds(
+        Absence(at("04:48:45"), at("07:04:18"), "bob", replacement="dave"),
+        Override(at("04:59:59"), at("05:29:55"), "ops", "bob"),
+        Report(at("04:59:59.3"), "sw1-h3/disk", CRITICAL),
+        Repair(at("04:59:59.3"), "sw1-h3/disk", at("05:05:59.3"), "succeeded", at("05:02:29.3")),
+        Report(at("05:20:14.5"), "sw1-h3/disk", UNKNOWN),
+        Report(at("05:21:45.3"), "sw1-h3/disk", CRITICAL),
+        rules=(
+            Rule(
+                "rule2", to=("rota:ops", "ops-chat"), escalate=(Step(900, ("rota:dba",)), Step(600, ("contact:boss",)))
+            ),
+        ),
+        hosts=(Host("sw1-h3", parent="sw1"),),
     )

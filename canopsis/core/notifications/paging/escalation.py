@@ -475,8 +475,10 @@ class Escalation:
         covers = {problem: self._covers[problem][name] for problem in known}
         if step and any(all(_find_step(cover) < step for cover in its) for its in covers.values()):
             return "escalation"
-        if any(not any(self._shows_state(cover, problem) for cover in covers[problem]) for problem in known):
-            return "worse"
+        for problem, its in covers.items():
+            # A page from before this step does not do, or the step would count as unreached and the next would follow.
+            if not any(self._shows_state(cover, problem) for cover in its if _find_step(cover) >= step):
+                return "worse"
         last_pages = {problem: its[-1].page for problem, its in covers.items()}
         if any(self._has_stayed_down(problem, page) for problem, page in last_pages.items()):
             return "stayed_down"
