@@ -7,6 +7,7 @@ from tests.paging_simulator.scenario import (
     WARNING,
     Absence,
     Act,
+    AskWhy,
     DisableUser,
     Host,
     Outage,
@@ -331,4 +332,16 @@ def test_person_in_two_steps_is_paged_when_the_state_gets_worse_and_the_next_ste
             ),
         ),
         hosts=(Host("sw1-h3", parent="sw1"),),
+    )
+
+
+def test_why_announces_no_message_about_an_alarm_that_was_resolved_hours_ago():
+    assert_guarantee_holds(
+        Absence(at("11:30:31"), at("12:15:02"), "alice"),
+        Report(at("11:53:50.4"), "sw2-h0", UNKNOWN),
+        Report(at("12:44:21.3"), "sw2-h0", OK),
+        AskWhy(at("14:21:13"), "sw2-h0"),
+        rules=(Rule("rule2", to=("rota:ops",)),),
+        hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 28800)),
     )

@@ -39,9 +39,11 @@ def find_subscribers(updater: Updater, entries: Sequence[LogEntry]) -> list[Subs
     ends = [entry for entry in entries if RESOLVED in entry.happened and entry.occasion != "alerts_ended"]
     closed_at = updater.history.closed_at or NEVER
     resolved_at = max((entry.at for entry in ends if entry.at < closed_at), default=0.0)
-    on_call = _find_on_call(updater, (claim for entry in entries if entry.at > resolved_at for claim in entry.claims))
-    # Whoever comes on call after the resolution has been sent needs none.
-    was_resolved = any(entry.at >= closed_at for entry in ends)
+    # Whoever comes on call after the resolution has been sent needs none, even if they were paged in an earlier shift.
+    final_times = [entry.at for entry in ends if entry.at >= closed_at]
+    was_resolved = bool(final_times)
+    recent_claims = (claim for entry in entries if entry.at > resolved_at for claim in entry.claims)
+    on_call = _find_on_call(updater, recent_claims, at=min(final_times, default=updater.group.now))
     for name, thread in threads:
         last, claims = thread[-1], _newest_claims(thread)
         has_known_rule = any(claim.rule in updater.group.rules for claim in claims)
@@ -76,9 +78,10 @@ def _is_own(updater: Updater, claim: Claim) -> bool:
     return any((problem.rule_id, problem.owners) == (claim.rule, claim.owners) for problem in updater.problems)
 
 
-def _find_on_call(updater: Updater, claims: Iterable[Claim]) -> dict[str, tuple[Destination, dict[str, Claim]]]:
-    """Return the present recipients of some escalations, each with the claims that name it, by rule."""
-    at = updater.group.now
+def _find_on_call(
+    updater: Updater, claims: Iterable[Claim], *, at: float
+) -> dict[str, tuple[Destination, dict[str, Claim]]]:
+    """Return the recipients of some escalations at a time, each with the claims that name it, by rule."""
     on_call: dict[str, tuple[Destination, dict[str, Claim]]] = {}
     for claim in {(claim.rule, claim.owners, claim.step): claim for claim in claims}.values():
         if rule := updater.group.rules.get(claim.rule):
