@@ -77,3 +77,20 @@ def test_cancelled_follower_that_opens_again_is_still_left_to_its_cause():
         database="sw2-h0/sql",
         page_followers=False,
     )
+
+
+def test_handover_in_the_team_of_the_cause_does_not_page_the_teams_of_its_followers():
+    assert_guarantee_holds(
+        Report(at("08:33:30.2"), "sw2-h0/sql", CRITICAL),
+        Report(at("08:33:40.8"), "sw1-h3/http", CRITICAL),
+        Report(at("08:33:43.3"), "sw1-h1/http", CRITICAL),
+        Absence(at("08:45:04"), at("10:06:00"), "dave", replacement="alice"),
+        rules=(Rule("rule2", to=("alarm:team",)),),
+        hosts=(
+            Host("sw1-h1", parent="sw1", team="net"),
+            Host("sw1-h3", parent="sw1", team="web"),
+            Host("sw2-h0", parent="sw2", team="dba"),
+        ),
+        database="sw2-h0/sql",
+        page_followers=False,
+    )

@@ -278,17 +278,19 @@ def _leave_to_cause(
     if people := [(each, other) for each, other in paging if each.names_people]:
         paging = people
     reach = max((each.find_reach(other) for each, other in paging), default=Reach.NOBODY)
+    counting = (cover.page for other in of_cause for cover in other.covers if cover.is_counting)
+    was_reached = any(page.is_delivered and page.entry.occasion != "fallback" for page in counting)
     if not paging:
         # The cause has been acknowledged, or has recovered.
-        covers = (cover for other in of_cause for cover in other.covers if cover.is_counting)
-        if any(cover.page.is_delivered and cover.page.entry.occasion != "fallback" for cover in covers):
+        if was_reached:
             reach = Reach.REACHED
         elif any(other in waiting for other in of_cause):
             reach = Reach.IN_FLIGHT  # Its page is due, and only waits, for example for grouping.
     if reach is Reach.REACHED:
         problem.state, problem.verdict = "muted", Verdict("left_to_cause")
         return True
-    if reach is Reach.IN_FLIGHT and not group.has_passed(problem.ready_at + waits.MAX_WAIT):
+    # A later page to the cause's team, such as a handover, gets its own time to arrive.
+    if reach is Reach.IN_FLIGHT and (was_reached or not group.has_passed(problem.ready_at + waits.MAX_WAIT)):
         problem.state, problem.verdict = "waiting", Verdict("left_to_cause")
         return True
     return False
