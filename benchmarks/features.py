@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import partial
-from itertools import batched
+from itertools import batched, chain
 from math import nan
 from pathlib import Path
 from random import Random
@@ -220,7 +220,11 @@ def measure(scale: int, arguments: argparse.Namespace) -> dict[str, float]:
             "commands": time_commands(site, folder, scale),
             "console": time_console(site, arguments.browser),
         }
-        return {what: seconds for part in arguments.only for what, seconds in parts[part]}
+        timings = {}
+        for what, seconds in chain.from_iterable(parts[part] for part in arguments.only):
+            timings[what] = seconds
+            print(f"scale {scale}: {seconds:8.3f} s  {what}", file=sys.stderr)
+        return timings
 
 
 def main() -> None:
