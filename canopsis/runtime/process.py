@@ -1,6 +1,5 @@
 """Starts an engine process, and shuts it down on SIGTERM."""
 
-import gc
 import logging
 import os
 import signal
@@ -10,7 +9,7 @@ import threading
 import time
 from collections.abc import Mapping
 
-from canopsis.base import log_format, malloc_tuning
+from canopsis.base import gc_tuning, log_format, malloc_tuning
 from canopsis.core.health import MAX_LISTED_ITEMS
 from canopsis.errors import StoreError, bounded
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
@@ -34,8 +33,6 @@ DRAIN_SECONDS = 8.0
 """Seconds that a stopping process has to finish its batch. Unacknowledged messages then return to the queues."""
 
 _START_PAUSE = 1.0
-_GC_THRESHOLD = 50_000
-"""The garbage collector's threshold for the youngest generation, in net allocations."""
 
 _FAILURE_LENGTH = 300
 
@@ -62,7 +59,7 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
     with client.opened(settings.store) as db:
         process = Process(settings, registry, db, stop)
         # Creating the engines has imported their code.
-        _tune_garbage_collector()
+        gc_tuning.tune_garbage_collector()
         malloc_tuning.trim_heap()
         if process.overlaps_writes:
             sys.setswitchinterval(_SWITCH_INTERVAL)
@@ -186,12 +183,6 @@ def make_engines(settings: ProcessSettings, registry: Registry) -> dict[str, tup
 def _failure(error: BaseException | None) -> str:
     """Describe the exception that ends the process. Returns an empty string for a clean shutdown."""
     return bounded(f"{type(error).__name__}: {error}", _FAILURE_LENGTH) if error is not None else ""
-
-
-def _tune_garbage_collector() -> None:
-    """Run the garbage collector less often: batches allocate many objects, but hardly any reference cycles."""
-    gc.freeze()
-    gc.set_threshold(_GC_THRESHOLD, 20, 20)
 
 
 def _await_signal(stop: threading.Event) -> None:

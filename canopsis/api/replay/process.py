@@ -17,6 +17,7 @@ from pathlib import Path
 import canopsis
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.replay.job import ReplayJob, ReplayOrder
+from canopsis.base.gc_tuning import tune_garbage_collector
 from canopsis.errors import StoreError
 from canopsis.store.mongo.client import Store, connect
 from canopsis.store.replay import runs
@@ -66,5 +67,6 @@ def _run(db: Store, order: ReplayOrder) -> None:
 
 if __name__ == "__main__":
     _settings, _order = pickle.load(sys.stdin.buffer)  # noqa: S301 - written by the parent process
+    tune_garbage_collector()
     with connect(_settings) as _client:
         _run(_client[_settings.database], _order)

@@ -1,6 +1,5 @@
 """Write retries, the runner's order of operations and the engine context, with fake servers."""
 
-import gc
 import json
 import logging
 import subprocess
@@ -575,17 +574,6 @@ class TestProcess:
         settings = ProcessSettings("worker", CHAIN, AmqpSettings(), StoreSettings())
         engines = process.make_engines(settings, REGISTRY)
         assert {name: takes for name, (_, takes) in engines.items()} == {"context": "events"}
-
-    def test_garbage_collector_is_tuned_but_stays_enabled(self):
-        before = gc.get_threshold()
-        try:
-            process._tune_garbage_collector()
-            assert gc.isenabled()
-            assert gc.get_threshold()[0] > before[0]
-            assert gc.get_freeze_count() > 0
-        finally:
-            gc.unfreeze()
-            gc.set_threshold(*before)
 
     def test_process_exits_after_the_shutdown_timeout(self):
         """Shutdown does not wait for an unresponsive server. Unacknowledged messages are redelivered."""
