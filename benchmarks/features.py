@@ -44,6 +44,9 @@ from tests.support.server_pool import ServerPool
 ALERTS, TEAMS, SILENCES = 1000, 10, 50
 PARTS = ("api", "commands", "console")
 ROUNDS = 3
+MAX_REPEATED_SECONDS = 20.0
+"""What takes longer than this is timed only once."""
+
 TIMEOUT = 600.0
 
 ALERT_NAMES = ("KubePodCrashLooping", "KubePodNotReady", "CPUThrottlingHigh", "KubeJobFailed", "TargetDown")
@@ -110,8 +113,8 @@ def request(site: ConsoleSite, method: str, path: str, body: object = None) -> A
 
 
 def best_time(action: Callable[[], object]) -> float:
-    durations = []
-    for _ in range(ROUNDS):
+    durations: list[float] = []
+    while len(durations) < ROUNDS and sum(durations) < MAX_REPEATED_SECONDS:
         began = time.perf_counter()
         action()
         durations.append(time.perf_counter() - began)
