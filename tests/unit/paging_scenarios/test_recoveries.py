@@ -621,3 +621,17 @@ def test_resolution_does_not_list_the_older_alarm_of_a_check_that_fails_again():
         rules=(Rule("rule0", to=("rota:ops",), after=30),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
     )
+
+
+def test_postponed_resolution_does_not_go_to_a_shift_that_has_ended():
+    assert_guarantee_holds(
+        Report(at("09:11:33.1"), "sw1-h2/pod", CRITICAL),
+        Report(at("09:11:45.5"), "sw1-h1/pod", WARNING),
+        Report(at("09:19:51.7"), "sw1-h2/pod", OK),
+        Report(at("09:21:28.2"), "sw1-h1/pod", CRITICAL),
+        Absence(at("09:22:10"), at("11:30:22"), "dave"),
+        Report(at("09:23:54.5"), "sw1-h1/pod", OK),
+        rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("rota:dba",), states=(CRITICAL, UNKNOWN), after=300)),
+        hosts=(Host("sw1-h1", parent="sw1", team="dba"), Host("sw1-h2", parent="sw1", team="dba")),
+        groups_bursts=True,
+    )

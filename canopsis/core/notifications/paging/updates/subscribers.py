@@ -39,11 +39,13 @@ def find_subscribers(updater: Updater, entries: Sequence[LogEntry]) -> list[Subs
     ends = [entry for entry in entries if RESOLVED in entry.happened and entry.occasion != "alerts_ended"]
     closed_at = updater.history.closed_at or NEVER
     resolved_at = max((entry.at for entry in ends if entry.at < closed_at), default=0.0)
-    # Whoever comes on call after the resolution has been sent needs none, even if they were paged in an earlier shift.
+    recent_claims = [claim for entry in entries if entry.at > resolved_at for claim in entry.claims]
+    on_call = _find_on_call(updater, recent_claims, at=updater.group.now)
     final_times = [entry.at for entry in ends if entry.at >= closed_at]
-    was_resolved = bool(final_times)
-    recent_claims = (claim for entry in entries if entry.at > resolved_at for claim in entry.claims)
-    on_call = _find_on_call(updater, recent_claims, at=min(final_times, default=updater.group.now))
+    if was_resolved := bool(final_times):
+        # Whoever comes on call after the resolution has been sent needs none, even if an earlier shift paged them.
+        on_call_then = _find_on_call(updater, recent_claims, at=min(final_times))
+        on_call = {name: recipient for name, recipient in on_call.items() if name in on_call_then}
     for name, thread in threads:
         last, claims = thread[-1], _newest_claims(thread)
         has_known_rule = any(claim.rule in updater.group.rules for claim in claims)
