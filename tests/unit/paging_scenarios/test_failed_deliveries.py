@@ -494,3 +494,18 @@ def test_no_further_page_is_queued_when_alerts_of_a_follower_end_before_delivery
         fallback=("noc",),
         flapping=(3, 600),
     )
+
+
+def test_new_shift_of_the_fallback_is_paged_after_the_hours_of_the_rule_that_stood_in():
+    assert_guarantee_holds(
+        Report(at("03:50:50.2"), "sw2-h1/pod", CRITICAL, key="alert102"),
+        rules=(
+            Rule("rule0", to=("rota:ops", "ops-chat"), hours=(at("01:00:00"), at("03:55:00"))),
+            Rule("rule1", to=("alarm:team",)),
+        ),
+        hosts=(Host("sw2-h1", parent="sw2"),),
+        rotas=(
+            Rota("ops", ("alice",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400),
+        ),
+    )

@@ -222,7 +222,8 @@ class Escalation:
         reach = self.find_reach(problem)
         if reach is not Reach.REACHED:
             return reach
-        covers = (cover for name in self.counting for cover in self._covers[problem].get(name, ()))
+        # After this rule's hours, it hands nothing over. The other rule must then page the new shift itself.
+        covers = (cover for name in self.counting - self._off_call for cover in self._covers[problem].get(name, ()))
         since = (cover for cover in covers if cover.page.entry.at >= other.timeline.began_at - DUPLICATE_WINDOW)
         needs_state = self.goal is Goal.RESPONSE and other.rule.act.reports_worse
         suitable = [cover for cover in since if cover.is_severe or not needs_state]
