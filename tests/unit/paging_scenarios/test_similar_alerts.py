@@ -473,3 +473,37 @@ def test_alert_that_waited_for_a_repair_does_not_wait_again_after_the_summary_of
         fallback=("contact:boss",),
         groups_bursts=True,
     )
+
+
+def test_alert_that_waited_for_a_repair_reaches_the_chat_that_another_rule_has_just_paged():
+    assert_guarantee_holds(
+        Report(
+            at("05:53:12"),
+            "sw1-h0/pod",
+            CRITICAL,
+            key="alert102",
+            format="alertmanager",
+            labels={"monitor": "staging", "severity": "critical", "priority": "P3"},
+            started=at("05:53:12"),
+        ),
+        Repair(at("05:53:12"), "sw1-h0/pod", at("05:59:12"), "refused", at("06:03:12")),
+        Report(
+            at("05:53:14.1"),
+            "sw1-h3/pod",
+            CRITICAL,
+            key="alert100",
+            format="alertmanager",
+            labels={"monitor": "prod", "severity": "critical", "priority": "P1"},
+            started=at("05:53:14.1"),
+        ),
+        rules=(
+            Rule("rule0", to=("alarm:team", "ops-chat")),
+            Rule("rule1", to=("ops-chat",), after=300, label="priority:P1"),
+        ),
+        hosts=(Host("sw1-h0", parent="sw1", team="dba"), Host("sw1-h3", parent="sw1", team="web")),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
+        ),
+        groups_bursts=True,
+    )

@@ -469,7 +469,7 @@ class Escalation:
         if entry.at <= ready_at:
             return is_summary or waits_after_any
         # The summary of another rule has left out the problems that were due, and must not make them wait again.
-        return is_summary and any(claim.rule == self.rule_id for claim in entry.claims)
+        return is_summary and entry.rule == self.rule_id
 
     def _find_repeat_occasion(self, name: str, known: Sequence[Problem], step: int) -> Occasion | None:
         """Return why to page a destination again about problems that it knows of, or None."""
