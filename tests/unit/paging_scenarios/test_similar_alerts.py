@@ -507,3 +507,32 @@ def test_alert_that_waited_for_a_repair_reaches_the_chat_that_another_rule_has_j
         ),
         groups_bursts=True,
     )
+
+
+def test_person_on_call_gets_no_second_resolution_after_a_shared_one():
+    assert_guarantee_holds(
+        Report(at("11:53:54.6"), "sw2-h1/pod", CRITICAL),
+        Outage(at("11:54:44.5"), at("12:54:44.5"), "boss-call", True),
+        Report(at("11:54:45.5"), "sw1-h3/pod", CRITICAL),
+        Report(at("12:18:35.7"), "sw2-h1/pod", OK),
+        Report(at("12:18:44.2"), "sw1-h0/pod", WARNING),
+        Report(at("12:22:03.7"), "sw1-h3/pod", OK),
+        Report(at("12:22:13.7"), "sw1-h0/pod", CRITICAL),
+        Report(at("12:22:42.7"), "sw1-h0/pod", OK),
+        rules=(Rule("rule1", to=("rota:ops",), escalate=(Step(300, ("rota:ops/2",)), Step(600, ("contact:boss",)))),),
+        hosts=(
+            Host("sw1-h0", parent="sw1", team="net"),
+            Host("sw1-h3", parent="sw1", team="dba"),
+            Host("sw2-h1", parent="sw2", team="net"),
+        ),
+        rotas=(
+            Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
+            Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
+        ),
+        groups_bursts=True,
+        ladders={
+            "bob": (Channel("bob@example.org"), Channel("bob-sms"), Channel("bob-call", after=1200)),
+            "carol": (Channel("carol-phone", states=(WARNING,)), Channel("carol-call", states=(CRITICAL, UNKNOWN))),
+            "boss": (Channel("boss-phone", states=(WARNING,)), Channel("boss-call", states=(CRITICAL, UNKNOWN))),
+        },
+    )

@@ -61,8 +61,8 @@ def find_subscribers(updater: Updater, entries: Sequence[LogEntry]) -> list[Subs
             subscribers[name] = Subscriber(destination, thread, last, claims)
     last_entries = {(claim.rule, claim.owners): entry for entry in entries for claim in entry.claims}
     finished = {escalation for escalation, entry in last_entries.items() if entry.occasion == "alerts_ended"}
-    last_sent = {entry.destination: entry for entry in entries}
-    told_of_end = {name for name, entry in last_sent.items() if entry.occasion == "alerts_ended"}
+    last_sent = {entry.shared_with or entry.destination: entry for entry in entries}
+    told_of_end = {name for name, entry in last_sent.items() if entry.occasion == "alerts_ended" or entry.shared_with}
     for name, (destination, by_rule) in on_call.items():
         # An update would open an incident in a pager that has not been paged.
         is_informed = was_resolved or name in updater.paged or name in told_of_end
