@@ -477,7 +477,7 @@ class Escalation:
         if step and any(all(_find_step(cover) < step for cover in its) for its in covers.values()):
             return "escalation"
         for problem, its in covers.items():
-            # A page from before this step does not do, or the step would count as unreached and the next would follow.
+            # Without a page for this step that shows the state, the step counts as unreached and the next follows.
             if not any(self._shows_state(cover, problem) for cover in its if _find_step(cover) >= step):
                 return "worse"
         last_pages = {problem: its[-1].page for problem, its in covers.items()}
