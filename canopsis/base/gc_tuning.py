@@ -3,11 +3,11 @@
 import gc
 
 _THRESHOLD = 50_000
-"""The threshold of the youngest generation, in net allocations."""
+"""The collector runs once this many more objects have been allocated than freed. Python's default is 2,000."""
 
 
 def tune_garbage_collector() -> None:
-    """Collect less often: such a process allocates many objects, but hardly any reference cycles.
+    """Run the garbage collector less often. Alarms and events consist of many objects, but form hardly any cycles.
 
     Call this after the imports, because the objects that exist now are never collected.
     """

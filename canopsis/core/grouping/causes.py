@@ -160,8 +160,8 @@ class CauseGraph:
         had_members = {head: head in self._similar_children for head in heads}
         for name in moved:
             self._set_edge(name, edges[name])
-        # An alarm that comes to head similar ones, or stops, changes the key of its own followers. Any other head only
-        # needs a new count, so one more member does not cost as much as the whole group.
+        # When an alarm becomes or stops being the head of similar alerts, the group key of its followers changes.
+        # Any other head only needs a new count, so adding a member does not recompute the other members.
         switched = {head for head in heads if had_members[head] != (head in self._similar_children)}
         return self._update_memberships(heads | self._with_descendants(dirty | moved | switched | renamed))
 

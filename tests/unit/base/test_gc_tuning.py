@@ -3,7 +3,7 @@ import gc
 from canopsis.base.gc_tuning import tune_garbage_collector
 
 
-def test_garbage_collector_is_tuned_but_stays_enabled():
+def test_garbage_collector_runs_less_often_but_stays_enabled():
     before = gc.get_threshold()
     try:
         tune_garbage_collector()

@@ -496,7 +496,7 @@ def test_no_further_page_is_queued_when_alerts_of_a_follower_end_before_delivery
     )
 
 
-def test_new_shift_of_the_fallback_is_paged_after_the_hours_of_the_rule_that_stood_in():
+def test_new_shift_of_the_fallback_is_paged_although_the_rule_that_paged_the_last_one_is_outside_its_hours():
     assert_guarantee_holds(
         Report(at("03:50:50.2"), "sw2-h1/pod", CRITICAL, key="alert102"),
         rules=(

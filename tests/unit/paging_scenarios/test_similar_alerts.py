@@ -475,7 +475,7 @@ def test_alert_that_waited_for_a_repair_does_not_wait_again_after_the_summary_of
     )
 
 
-def test_alert_that_waited_for_a_repair_reaches_the_chat_that_another_rule_has_just_paged():
+def test_summary_from_another_rule_does_not_delay_the_chat_message_after_a_repair():
     assert_guarantee_holds(
         Report(
             at("05:53:12"),

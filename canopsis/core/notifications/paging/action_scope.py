@@ -142,7 +142,7 @@ def _was_listed_as_snoozed(problem: Problem, page: LogEntry) -> bool:
 
 
 def _is_responsible(problem: Problem, page: LogEntry, decision: Decision) -> bool:
-    """Whether the page's destination answers for a problem now. The fallback does so only under the page's own rule."""
+    """Whether the page's destination is now a recipient of a problem. The fallback counts only for the page's rule."""
     for escalation in decision.escalations:
         is_recipient = problem in escalation.covered_problems and page.destination in escalation.responsible
         if is_recipient and (page.destination not in escalation.fallback or page.rule == escalation.rule_id):

@@ -204,7 +204,7 @@ def _choose_goal(problem: Problem, by_alarm: Mapping[Member, Sequence[Problem]],
 
 
 def _has_team_come_on_call(problem: Problem, reached: Iterable[Page], group: Group) -> bool:
-    """Whether only the fallback has the one page of a muted problem, and its own team can now be paged."""
+    """Whether only the fallback was paged for a problem, and somebody of the problem's own team is now on call."""
     if not problem.timeline.is_failing or problem.past or any(page.entry.occasion != "fallback" for page in reached):
         return False
     audience = group.directory.audience(problem.rule.rule.to, problem.owners, group.now)
@@ -289,7 +289,8 @@ def _leave_to_cause(
     if reach is Reach.REACHED:
         problem.state, problem.verdict = "muted", Verdict("left_to_cause")
         return True
-    # A later page to the cause's team, such as a handover, gets its own time to arrive.
+    # MAX_WAIT limits the wait for the first page to the cause's team. A later page, such as a handover, must not
+    # wake the followers' teams while it is still being delivered.
     if reach is Reach.IN_FLIGHT and (was_reached or not group.has_passed(problem.ready_at + waits.MAX_WAIT)):
         problem.state, problem.verdict = "waiting", Verdict("left_to_cause")
         return True

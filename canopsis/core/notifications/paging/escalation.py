@@ -222,7 +222,7 @@ class Escalation:
         reach = self.find_reach(problem)
         if reach is not Reach.REACHED:
             return reach
-        # After this rule's hours, it hands nothing over. The other rule must then page the new shift itself.
+        # A rule sends no handover after its hours, so its page to a shift that has ended cannot serve the other rule.
         covers = (cover for name in self.counting - self._off_call for cover in self._covers[problem].get(name, ()))
         since = (cover for cover in covers if cover.page.entry.at >= other.timeline.began_at - DUPLICATE_WINDOW)
         needs_state = self.goal is Goal.RESPONSE and other.rule.act.reports_worse
@@ -468,7 +468,8 @@ class Escalation:
         is_summary = entry.occasion in ("new_alerts", "new_followers")
         if entry.at <= ready_at:
             return is_summary or waits_after_any
-        # The summary of another rule has left out the problems that were due, and must not make them wait again.
+        # This message was sent after the problems fell due, but did not name them. If another rule sent it, the
+        # problems need not wait for the next summary.
         return is_summary and entry.rule == self.rule_id
 
     def _find_repeat_occasion(self, name: str, known: Sequence[Problem], step: int) -> Occasion | None:
@@ -477,7 +478,8 @@ class Escalation:
         if step and any(all(_find_step(cover) < step for cover in its) for its in covers.values()):
             return "escalation"
         for problem, its in covers.items():
-            # Without a page for this step that shows the state, the step counts as unreached and the next follows.
+            # One page must both belong to this step and show the present state. Otherwise ``find_reach`` reports
+            # that nobody was reached, and the next step is paged too early.
             if not any(self._shows_state(cover, problem) for cover in its if _find_step(cover) >= step):
                 return "worse"
         last_pages = {problem: its[-1].page for problem, its in covers.items()}

@@ -43,7 +43,7 @@ def find_subscribers(updater: Updater, entries: Sequence[LogEntry]) -> list[Subs
     on_call = _find_on_call(updater, recent_claims, at=updater.group.now)
     final_times = [entry.at for entry in ends if entry.at >= closed_at]
     if was_resolved := bool(final_times):
-        # Whoever comes on call after the resolution has been sent needs none, even if an earlier shift paged them.
+        # A person who comes on call after the resolution was sent does not get it, even if they were paged earlier.
         on_call_then = _find_on_call(updater, recent_claims, at=min(final_times))
         on_call = {name: recipient for name, recipient in on_call.items() if name in on_call_then}
     for name, thread in threads:
@@ -83,7 +83,10 @@ def _is_own(updater: Updater, claim: Claim) -> bool:
 def _find_on_call(
     updater: Updater, claims: Iterable[Claim], *, at: float
 ) -> dict[str, tuple[Destination, dict[str, Claim]]]:
-    """Return the recipients of some escalations at a time, each with the claims that name it, by rule."""
+    """Return who receives the pages of these escalations at the time ``at``.
+
+    Each destination's name maps to the destination, and to its escalations' claims by rule id.
+    """
     on_call: dict[str, tuple[Destination, dict[str, Claim]]] = {}
     for claim in {(claim.rule, claim.owners, claim.step): claim for claim in claims}.values():
         if rule := updater.group.rules.get(claim.rule):
