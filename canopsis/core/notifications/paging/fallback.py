@@ -47,7 +47,9 @@ class Fallback:
     def find_marks(self) -> dict[str, UnnotifiedMark]:
         """Set the state of each problem that is being paged. Return the marks "nobody notified", by alarm id."""
         marks: dict[str, UnnotifiedMark] = {}
-        for escalation in (escalation for escalation in self._escalations if escalation.goal is not Goal.REPORT):
+        paging = (escalation for escalation in self._escalations if escalation.goal is not Goal.REPORT)
+        # A mark names one rule. A page by hand comes first, because its sender is waiting for a response.
+        for escalation in sorted(paging, key=lambda escalation: escalation.request is None):
             for problem in escalation.problems:
                 mark = self._judge(escalation, problem)
                 if mark is not None and problem.member.phase.is_failing:

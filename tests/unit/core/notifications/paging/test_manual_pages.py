@@ -2,6 +2,7 @@
 
 import pytest
 
+from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.on_call.channels import Channel
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.team import Team
@@ -97,3 +98,13 @@ def test_a_page_without_an_alarm_reads_as_a_request_for_help(host, title):
     site.check(name, output="Stuck", **PAGE_SOURCE)
     site.act("page", name, recipients="room")
     assert site.last.subject == f"CRITICAL {title} (paged by ann): Stuck"
+
+
+def test_the_mark_names_a_page_by_hand_if_it_has_reached_nobody_either():
+    site = Site(rule(), fallback=["boss"])
+    site.fail("pager", "room", "boss")
+    site.check()
+    site.wait(MINUTE)
+    site.act("page", recipients="room")
+    site.wait(MINUTE)
+    assert site.alarm.unnotified.rule == BY_HAND
