@@ -278,20 +278,22 @@ def _leave_to_cause(
     if people := [(each, other) for each, other in paging if each.names_people]:
         paging = people
     reach = max((each.find_reach(other) for each, other in paging), default=Reach.NOBODY)
-    counting = (cover.page for other in of_cause for cover in other.covers if cover.is_counting)
-    was_reached = any(page.is_delivered and page.entry.occasion != "fallback" for page in counting)
+    pages = [cover.page for other in of_cause for cover in other.covers if cover.is_counting]
+    delivered_at = [page.entry.at for page in pages if page.is_delivered and page.entry.occasion != "fallback"]
     if not paging:
         # The cause has been acknowledged, or has recovered.
-        if was_reached:
+        if delivered_at:
             reach = Reach.REACHED
         elif any(other in waiting for other in of_cause):
             reach = Reach.IN_FLIGHT  # Its page is due, and only waits, for example for grouping.
     if reach is Reach.REACHED:
         problem.state, problem.verdict = "muted", Verdict("left_to_cause")
         return True
-    # MAX_WAIT limits the wait for the first page to the cause's team. A later page, such as a handover, must not
-    # wake the followers' teams while it is still being delivered.
-    if reach is Reach.IN_FLIGHT and (was_reached or not group.has_passed(problem.ready_at + waits.MAX_WAIT)):
+    waiting_since = problem.ready_at
+    if delivered_at:
+        # The cause's team needs another page, such as a handover. The followers wait again while that is delivered.
+        waiting_since = min((page.entry.at for page in pages if page.entry.at > max(delivered_at)), default=group.now)
+    if reach is Reach.IN_FLIGHT and not group.has_passed(waiting_since + waits.MAX_WAIT):
         problem.state, problem.verdict = "waiting", Verdict("left_to_cause")
         return True
     return False

@@ -6,7 +6,7 @@ import pytest
 
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.rules.rule import parse
-from tests.unit.core.notifications.paging.site import ANN, BOB, DIRECTORY, HOUR, MINUTE, WEB, Site, rule
+from tests.unit.core.notifications.paging.site import ANN, BOB, DIRECTORY, HOUR, MINUTE, MONDAY, WEB, WEEK, Site, rule
 
 CLUSTER_DOWN = {
     "id": "cluster-down",
@@ -100,3 +100,19 @@ def test_a_follower_is_not_paged_while_the_page_about_its_cause_waits_for_groupi
     site.check("eu/ClusterDown", team="ann", tags=IN_CLUSTER)
     site.holds = replace(site.holds, grouped_until=site.now + 4)
     assert paged(site, MINUTE) == {ANN}
+
+
+def test_followers_wait_at_most_six_minutes_for_a_handover_that_hangs_in_every_step():
+    others = [f"{name}@example.org" for name in ("cy", "di", "ed")]
+    steps = [{"after": "1d", "to": [address]} for address in others]
+    of_cause = rule("cause", pattern={"resource": "ClusterDown"}, to=["rota:ops"], escalate=steps)
+    of_followers = rule("pods", pattern={"resource": "PodDown"}, to=["contact:web"])
+    site = Site(of_cause, of_followers, grouping=[CLUSTER_DOWN], now=MONDAY + WEEK - HOUR)
+    site.check("eu/ClusterDown", tags=IN_CLUSTER)
+    site.check("cart/PodDown", tags=IN_CLUSTER)
+    assert paged(site) == {ANN}
+
+    site.fail(BOB, *others, result="pending")
+    until_handover = MONDAY + WEEK - site.now
+    assert WEB not in paged(site, until_handover + 5 * MINUTE)
+    assert WEB in paged(site, 90)
