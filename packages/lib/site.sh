@@ -313,7 +313,8 @@ hand_over_files() {
 
 make_user() {
     mkdir -p -- "$PREFIX"
-    if [[ ! $SITE_OWNER_UID ]]; then
+    # Look again, because the build of another site may have created the user during the checks.
+    if ! id -u "$SITE_USER" &>/dev/null; then
         useradd --system --user-group --home-dir "$PREFIX" --no-create-home --shell /bin/bash "$SITE_USER"
         write_site made_user "$SITE_USER"
         say "Created the user $SITE_USER"
