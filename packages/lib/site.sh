@@ -455,7 +455,8 @@ keep_data() {
 
 remove_user() {
     ((EUID == 0)) && [[ ${MADE_USER:-} ]] || return 0
-    if userdel "$MADE_USER" 2>/dev/null; then
+    # userdel notices another site only while that runs.
+    if ! grep -qsxF "User=$MADE_USER" "$UNITS"/canopsis*.service && userdel "$MADE_USER" 2>/dev/null; then
         say "Removed the user $MADE_USER"
     else
         warn "the user $MADE_USER stays, perhaps because another site uses it; to remove it: userdel $MADE_USER"

@@ -185,3 +185,12 @@ def test_no_crontab_hint_is_shown_when_a_systemd_unit_exists(boot):
 def test_remove_warns_about_a_remaining_crontab_entry(boot):
     (boot.folder / "crontab").write_text("@reboot /home/a/bin/hypcontrol start\n")
     assert "remove its line with crontab -e" in boot.run("forget_boot", "/home/a").stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root removes a user")
+def test_removing_a_site_keeps_the_user_while_a_stopped_site_needs_it(boot):
+    remove_user = "userdel() { :; }; MADE_USER=canopsis; remove_user"
+    boot.run_ok("start_at_boot", "/srv/other")
+    assert "the user canopsis stays" in boot.run(remove_user).stderr
+    boot.run_ok("forget_boot", "/srv/other")
+    assert "Removed the user canopsis" in boot.run_ok(remove_user)
