@@ -27,7 +27,7 @@ pytestmark = pytest.mark.long
 
 SMALL = ("collectd-libs", "collectd")
 SERVERS = ("mongodb", "erlang", "rabbitmq-server", *SMALL)
-ALL = (*SERVERS, "canopsis", "controller", "ansible-runner")
+ALL = (*SERVERS, "python3.15", "canopsis", "controller", "ansible-runner")
 GIVEN = "CANOPSIS_TEST_BUNDLE"
 ROOT = os.geteuid() == 0
 NOBODY = 65534
