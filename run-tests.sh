@@ -72,8 +72,9 @@ check_packages() {
     need git git
     need python3 python3
     ! wants_beyond_quick types || need npm npm
+    ! wants_beyond_quick site || need ssh-keygen openssh-client
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
-    ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
+    ! { wants_beyond_quick servers || wants_beyond_quick console || wants_beyond_quick site; } || need snmptrap snmp
     ! { [[ $size == all ]] && wants servers; } || { need npm npm && need /usr/sbin/sshd openssh-server; }
     ! wants console || need chromium-headless-shell chromium-headless-shell
     # The headless shell cannot show notifications.

@@ -52,7 +52,6 @@ _DOCTOR_FILE = "molecule/doctor/tests/test_doctor_hosts.py"
 _COLLECTION_FILE = "molecule/collection/tests/test_collection.py"
 _TOOLS_FILE = "tests/servers/api/test_real_tools.py"
 
-_REDEPLOYS = "No test runs it yet. It deploys the site again, and the other pages would inherit its setting."
 _NEEDS_SSH = "It needs SSH logins between hosts. The Molecule scenarios install their own keys, and do not run it."
 _NEEDS_SELINUX = "It changes the firewalld or SELinux of a Red Hat host. The test hosts are containers with neither."
 
@@ -71,7 +70,6 @@ EXEMPTIONS = {
     ],
     "docs/backup.md": [
         Exemption("canopsis-deploy backup", _BACKUP),
-        Exemption("./build-install.sh", _REDEPLOYS),
         Exemption("canopsis restore", _LOCAL_RESTORE, count=2),
         Exemption("canopsis-deploy restore", _RESTORE, count=2),
         Exemption("canopsis restore", _LOCAL_RESTORE),
@@ -83,7 +81,6 @@ EXEMPTIONS = {
             count=2,
         ),
     ],
-    "docs/connect-a-tool.md": [Exemption("./build-install.sh", _REDEPLOYS)],
     "docs/connect/nagios.md": [
         Exemption("send_nrdp.sh", "The script comes with Nagios' NRDP, which the tests do not install."),
         Exemption("#!/bin/sh", RunAsPrinted(_TOOLS_FILE, 'pasted("nagios#With a notification command"')),
@@ -91,9 +88,6 @@ EXEMPTIONS = {
     ],
     "docs/connect/other-tools.md": [
         Exemption("SEND_OPSGENIE", RunAsPrinted(_TOOLS_FILE, 'pasted("other-tools#Netdata"'), count=4),
-    ],
-    "docs/connect/scripts.md": [
-        Exemption("python3.15 -m venv", "No test runs it yet. It installs the client from the package index.", count=3),
     ],
     "docs/console.md": [
         Exemption("canopsis demo", RunWithOtherArguments("tests/console/test_demo.py", 'canopsis("demo"'), count=2),
@@ -112,7 +106,6 @@ EXEMPTIONS = {
     "docs/extending.md": [
         Exemption("cp our_canopsis", RunWithOtherArguments("tests/site/test_packages.py", '"etc/packages"'), count=2),
     ],
-    "docs/gateway.md": [Exemption("./build-install.sh", _REDEPLOYS, count=4)],
     "docs/health.md": [
         Exemption("canopsis doctor", RunWithOtherArguments("tests/site/test_doctor.py", "finds_a_stopped_service")),
         Exemption("canopsis-deploy health", _HEALTH),
@@ -132,7 +125,6 @@ EXEMPTIONS = {
     "docs/install.md": [
         Exemption("./build-install.sh", _BUILD),
         Exemption("hypcontrol", RunWithOtherArguments("tests/site/test_site_commands.py", '"hypcontrol"'), count=2),
-        Exemption("./build-install.sh -- -e", _REDEPLOYS),
         Exemption("canopsis-deploy site", _SITE),
         Exemption("CANOPSIS_PREFIX=~/site2", _BUILD),
         Exemption("podman build", RunWithOtherArguments("tests/molecule/test_image.py", 'podman("build"'), count=4),
@@ -156,7 +148,10 @@ EXEMPTIONS = {
         ),
     ],
     "docs/paging-guarantee.md": [
-        Exemption("python -m tests.paging_simulator", "It plays thousands of days. The tests play a few."),
+        Exemption(
+            "python -m tests.paging_simulator",
+            RunWithOtherArguments("tests/unit/test_paging_simulator.py", '"tests.paging_simulator", "--days"'),
+        ),
     ],
     "docs/production.md": [
         Exemption("ssh-keygen", _NEEDS_SSH, count=3),
@@ -173,13 +168,6 @@ EXEMPTIONS = {
         Exemption("ssh root@canopsis1 /opt", _NEEDS_SSH),
     ],
     "docs/prove.md": [Exemption("canopsis prove", RunWithOtherArguments("tests/site/test_prove.py", '"prove"'))],
-    "docs/proxies.md": [Exemption("./build-install.sh", _REDEPLOYS)],
-    "docs/receivers.md": [Exemption("pip download", _REDEPLOYS, count=2)],
-    "docs/runbooks.md": [
-        Exemption("canopsis runbooks start", "No test runs it yet. It needs a site with the runner."),
-        Exemption("./build-install.sh", _REDEPLOYS),
-        Exemption("./build-install.sh", _REDEPLOYS),
-    ],
     "docs/secrets.md": [Exemption("canopsis-deploy rotate-secrets", _ROTATE, count=5)],
     "docs/tutorial.md": [Exemption("./build-install.sh", _BUILD)],
     "docs/upgrade.md": [

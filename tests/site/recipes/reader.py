@@ -13,6 +13,7 @@ from canopsis.ops import wait
 from canopsis.ops.config_files import files
 from tests.site.local_site import BUILD_SECONDS, HOST, CommandResult, eventually
 from tests.site.recipes.steps import File
+from tests.support.checkout import ROOT
 from tests.support.manual_sections import SITE_URL
 
 OUTPUT_SECONDS = 120
@@ -101,6 +102,7 @@ class Reader:
             SITE_URL: self.url,
             "KEY": self.key,
             "/opt/canopsis": str(site.prefix.path),
+            "./build-install.sh": str(ROOT / "build-install.sh"),
             "~/canopsis/bin": f"{site.prefix.path}/bin",
             "https://chat.example.org": mocks.web.url,
         }

@@ -26,8 +26,9 @@ from canopsis.store import demo
 from canopsis.store.business_services import history, proposals
 from canopsis.store.mongo import write
 from tests.servers.api.test_alertmanager import Alertmanager
+from tests.servers.deploy.test_wheel import copy
 from tests.servers.move_in.test_nagios_and_icinga import ICINGA_OBJECTS, write_object_cache
-from tests.site.local_site import HOST, eventually
+from tests.site.local_site import HOST, descendants, eventually
 from tests.support import slack
 from tests.support.certificates import make_certificates
 from tests.support.checkout import ROOT
@@ -199,8 +200,13 @@ def set_up_backup(reader):
     sftp = reader.cleanup.enter_context(SftpServer(reader.home / "sftp").running())
     (reader.home / "nas").mkdir()
     s3.credentials_file(reader.home).rename(reader.home / "s3.conf")
-    # This setting takes the place of ~/.ssh, because all sites of root share one user and its home.
-    edit_setting(reader, "backup.conf", "credentials_file=", f"credentials_file={sftp.credentials_file(reader.home)}")
+    sftp_login = sftp.credentials_file(reader.home)
+
+    def use_the_sftp_login():
+        # This setting takes the place of ~/.ssh, because all sites of root share one user and its home.
+        edit_setting(reader, "backup.conf", "credentials_file=", f"credentials_file={sftp_login}")
+
+    use_the_sftp_login()
     reader.run(
         f"chown -R {reader.site.prefix.owner} nas sftp s3 credentials s3.conf && mv s3.conf /opt/canopsis/etc/s3.conf"
     )
@@ -210,6 +216,12 @@ def set_up_backup(reader):
         "sftp://backup@nas.example.org/srv/canopsis": sftp.address("canopsis"),
         "ARCHIVE": lambda: str(max(reader.site.prefix.path.glob("var/backups/*.enc"))),
     }
+
+    def await_the_first_backup():
+        eventually(lambda: list((reader.home / "nas").glob("*.enc")), 180, "a scheduled backup is in the new folder")
+        use_the_sftp_login()
+
+    reader.expect("./build-install.sh", after=await_the_first_backup)
 
 
 @page("business-services")
@@ -269,6 +281,13 @@ def set_up_configuration_as_code(reader):
 def set_up_connect_a_tool(reader):
     reader.values["KEY"] = reader.find_in_output(r"(\S+)\s*$")
     reader.expect("curl", after=lambda: reader.await_alarm("web1", "backup"))
+
+    def check_that_the_site_has_tls():
+        address = f"myhost.example.org:{reader.site.port}"
+        options = f"--noproxy '*' --resolve {address}:127.0.0.2 --cacert /opt/canopsis/etc/ssl/ca.pem"
+        reader.run(f"curl -sS --fail {options} https://{address}/api/v1/healthz")
+
+    reader.expect("./build-install.sh", after=check_that_the_site_has_tls)
     reader.expect("canopsis sources", shows=("SOURCE STATE LAST SENT ACCEPTED REJECTED IGNORED",))
 
 
@@ -304,6 +323,14 @@ def set_up_prometheus(reader):
 def set_up_scripts(reader):
     apply(reader, "heartbeat: {backup: {every: 1d}}")
     install_script(reader, "/usr/local/bin/backup", "true")
+    # pip builds inside the folder that it installs.
+    reader.values["pip install ."] = f"pip install {copy(reader.home / 'checkout')}"
+
+    def check_the_client():
+        reader.run("~/canopsis-client/bin/canopsis check --component far --resource job -- sh -c 'exit 2' || true")
+        reader.await_alarm("far", "job")
+
+    reader.expect("export CANOPSIS_PREFIX", after=check_the_client)
 
 
 @page("deployment")
@@ -333,6 +360,19 @@ def set_up_from_alertmanager(reader):
     )
     reader.await_alarm("kafka1", "KafkaLag")
     reader.expect("canopsis rules try", shows=("streaming-chat",))
+
+
+@page("gateway")
+def set_up_gateway(reader):
+    def await_states(states):
+        def list_states():
+            alarms = reader.site.listed("alarms")
+            return [alarm["state"] for alarm in alarms if alarm.get("resource") == "interface 7" and alarm["state"]]
+
+        eventually(lambda: list_states() == states, 60, f"the states of the link's failing alarms are {states}")
+
+    reader.expect("snmptrap", after=lambda: await_states([2]))
+    reader.expect("snmptrap", after=lambda: await_states([]))
 
 
 @page("grouping")
@@ -377,6 +417,15 @@ def set_up_incidents(reader):
         before=lambda: reader.run("canopsis status-pages apply -", with_subscriptions),
     )
     reader.expect("canopsis status-pages subscribers", shows=("ann@example.org",))
+
+
+@page("install")
+def set_up_install(reader):
+    def check_the_number_of_workers():
+        master = reader.site.pid("webserver")
+        eventually(lambda: len(descendants(master)) == 4, 60, "the web server has four workers")
+
+    reader.expect("./build-install.sh -- -e", after=check_the_number_of_workers)
 
 
 @page("maintenance")
@@ -491,6 +540,7 @@ def set_up_production(reader):
 @page("proxies")
 def set_up_proxies(reader):
     apply(reader, CHAT.replace("https:", "http:"))
+    reader.values["http://proxy.example.org:3128"] = reader.mocks.web.url
 
     def check_that_the_proxy_got_it():
         assert "http://chat.example.org/hooks/abc" in reader.mocks.web.paths
@@ -510,7 +560,16 @@ def set_up_push(reader):
 
 @page("receivers")
 def set_up_receivers(reader):
+    reader.values["requirements/apprise.txt"] = str(ROOT / "requirements/apprise.txt")
+
+    def send_with_apprise():
+        url = f"{reader.mocks.web.url.replace('http', 'json')}/apprise"
+        apply(reader, f"receiver: {{other: {{notifier: apprise, settings: {{url: '{url}'}}}}}}")
+        reader.run("canopsis receivers test other")
+        assert any(path.endswith("/apprise") for path in reader.mocks.web.paths)
+
     reader.expect("canopsis receivers test", shows=("receiver ops-chat: sent: 200 OK: ok",))
+    reader.expect("./build-install.sh", after=send_with_apprise)
 
 
 @page("recent-changes")
@@ -550,7 +609,23 @@ def set_up_runbooks(reader):
         automatic = find_block("runbooks.md", "yaml", "automatic:")
         reader.run("canopsis runbooks apply -", f"{(reader.home / 'web-down.yml').read_text()}  {automatic}")
 
+    def run_the_diagnostics():
+        alarm = display_name(reader.await_alarm("localhost", "slow")["id"])
+        reader.run(f"canopsis runbooks start {alarm} slow-host 1")
+
+    reader.save("ops/hosts.ini", "web1 ansible_connection=local\nlocalhost ansible_connection=local\n")
+    reader.save("ops/playbooks/restart.yml", "- {hosts: web1, gather_facts: false, tasks: [command: /bin/true]}\n")
+    reader.run(f"ssh-keygen -q -t ed25519 -N '' -f runner_key && chown {reader.site.prefix.owner} runner_key")
+    reader.values |= {
+        "/srv/ops": str(reader.home / "ops"),
+        "/srv/keys": str(reader.home),
+        # The test must not restart a service of this machine.
+        "examples/restart_service.yml": "playbooks/restart.yml",
+    }
+    turn_on_the_runner = find_block("runbooks.md", "sh", "engines_runner_playbooks").strip() + " -e engines_runner=true"
+    reader.expect("canopsis runbooks start", before=lambda: reader.run(turn_on_the_runner))
     reader.expect("canopsis runbooks runs", before=make_it_automatic)
+    reader.expect("canopsis check", after=run_the_diagnostics)
 
 
 @page("silence")

@@ -35,8 +35,18 @@ def select_steps(page):
     return [step for step, reason in steps if reason is None]
 
 
-def list_pages():
-    return [page for page in PAGES if any(isinstance(step, Command) for step in select_steps(page))]
+def list_commands(page):
+    return [step.text for step in select_steps(page) if isinstance(step, Command)]
+
+
+def deploys_again(page):
+    return any(command.startswith("./build-install.sh") for command in list_commands(page))
+
+
+def list_cases():
+    """Return each page with the name of its site. A page that deploys again gets its own, and the others share one."""
+    pages = sorted(filter(list_commands, PAGES), key=deploys_again)
+    return [pytest.param(page if deploys_again(page) else "shared", page, id=page) for page in pages]
 
 
 class AcceptingHandler(BaseHTTPRequestHandler):
@@ -66,7 +76,7 @@ class Mocks:
 
 @pytest.fixture(scope="module")
 def site(request):
-    """A site of its own, which is cleared after each page. Its proxy is a mock, so no request leaves this machine."""
+    """A site whose proxy is a mock, so that no request leaves this machine. Each new parameter builds another."""
     yield from provide_site(
         request, lambda port: {"environment_proxy_url": f"http://{HOST}:{port + PROXY_PORT_OFFSET}"}
     )
@@ -112,11 +122,12 @@ def reader(site, mocks, blank_configuration, scratch, page):
         reader = Reader(site=site, mocks=mocks, shell=shell, home=home, page=(ROOT / page).read_text())
         with reader.cleanup:
             yield reader
-    site.ready()
-    clear_site(site, blank_configuration)
+    if not deploys_again(page):
+        site.ready()
+        clear_site(site, blank_configuration)
 
 
-@pytest.mark.parametrize("page", list_pages())
+@pytest.mark.parametrize(("site", "page"), list_cases(), indirect=["site"], scope="module")
 def test_the_commands_of_a_page_run_as_printed(reader, page):
     if set_up := SET_UPS.get(page):
         set_up(reader)
