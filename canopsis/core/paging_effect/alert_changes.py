@@ -11,7 +11,6 @@ from canopsis.core import budget
 from canopsis.core.alarms import delay_rule
 from canopsis.core.alarms.paging_history import NEVER, AlertSpan
 from canopsis.core.dry_run.simulation import Simulation
-from canopsis.core.dry_run.timeline import MAX_OPEN_ENDED_MOMENTS
 from canopsis.core.dry_run.worker import SimulatedWorker
 from canopsis.core.event_filter import rule as filter_rule
 from canopsis.core.event_types.check import Check
@@ -226,7 +225,8 @@ def _list_pages(version: ConfigVersion, alert: AlertInput, routes: Sequence[_Rou
     simulation = Simulation(version.configuration, alert.read_entity, at)
     simulation.receive(_send_again(alert.check, at))
     pages: dict[str, _Page] = {}
-    for _ in range(MAX_OPEN_ENDED_MOMENTS):
+    while True:
+        # Only the budget may end this early, because it marks the result as incomplete.
         budget.spend(_STEPS_PER_MOMENT)
         for entry, _snapshot in simulation.settle():
             is_first_page = entry.kind == "page" and entry.occasion not in ("reminder", "handover")

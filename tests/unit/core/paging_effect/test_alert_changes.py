@@ -151,3 +151,10 @@ def test_personal_channel_that_only_logs_is_a_loss():
     versions = build_versions(stored=[log], saved=[ANN | {"channels": [{"to": "journal"}]}])
 
     assert describe_changes(find_effect(versions, [DOWN])) == ["!Down: Ann > Ann (log)"]
+
+
+def test_removing_a_step_that_follows_hundreds_of_reminders_is_a_loss():
+    rule = WEB_RULE | {"to": ["chat"], "repeat": "1m"}
+    versions = build_versions(stored=[rule | {"escalate": [{"after": "6h", "to": ["contact:bob"]}]}], saved=[rule])
+
+    assert describe_changes(find_effect(versions, [DOWN])) == ["!Down: chat, Bob after 360m > chat"]
