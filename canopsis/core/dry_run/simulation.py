@@ -109,10 +109,9 @@ class Simulation:
         self.now = now
         for alarm_id in self._timers.take_due(now):
             alarm = self.worker.alarms[alarm_id]
-            if alarm.open and alarm.wake_at is not None and alarm.wake_at <= now:
-                for event in wake_events(alarm, self._configuration.lifecycle, now):
-                    event.entity_id = alarm.entity_id
-                    self.apply(event)
+            for event in wake_events(alarm, self._configuration.lifecycle, now):
+                event.entity_id = alarm.entity_id
+                self.apply(event)
         for alarm in [self.worker.alarms[alarm_id] for alarm_id in self._window_changes.take_due(now)]:
             self._watch_windows(alarm)
             event = internal_event(Wake, names_of(alarm), now)
