@@ -234,3 +234,38 @@ def test_a_page_that_two_rules_owe_at_once_is_that_of_the_first_rule(others):
     rules = [{"pattern": {"connector": "icinga", "state": state}, "to": ["pager"], "after": 30} for state in (2, 1)]
     sent = run(*rules, DIRECT, events=events).messages
     assert [message.rule for message in sent if message.receiver == "pager"] == ["r0"]
+
+
+def test_an_alert_of_a_disabled_host_is_ignored():
+    result = run(CHAT, events=[check()], read_entity=lambda _entity_id: StoredEntity(KnownEntity(enabled=False)))
+    assert (messages(result), [(event.name, event.reason) for event in result.ignored]) == ([], [("web", "disabled")])
+
+
+@pytest.mark.parametrize(("host", "escalations"), [("web", []), ("db", ["305 escalation pager"])])
+def test_an_acknowledgement_from_a_source_stops_the_escalation_only_of_its_own_alarm(host, escalations):
+    rule = CHAT | {"escalate": [{"after": "5m", "to": ["pager"]}]}
+    result = run(rule, events=[check(), check(60, event_type="ack", author="eve", component=host)])
+    assert [message for message in messages(result) if "escalation" in message] == escalations
+
+
+def test_a_second_acknowledgement_is_reported_as_having_no_effect():
+    actions = [SampleAction(action="ack", after=60), SampleAction(action="ack", after=120)]
+    result = run(CHAT, events=[check()], actions=actions)
+    assert [(event.t - NOW, event.reason, event.detail) for event in result.ignored] == [(120, "no_effect", "ack")]
+
+
+def test_only_the_opening_counts_as_a_page_of_a_rule_with_a_notifier():
+    rule = DIRECT | {"on": ["opened", "ack", "resolve"]}
+    result = run(rule, events=[check(), check(100, state=0)], actions=[SampleAction(action="ack", after=60)])
+    assert [message.kind for message in result.messages] == ["page", "update", "resolution"]
+
+
+def test_a_service_leaves_the_group_of_a_switch_when_its_host_reports_ok():
+    def read_entity(entity_id):
+        return StoredEntity(KnownEntity(parents=("sw",) if entity_id == "component:web" else ()))
+
+    def list_paged(*events):
+        return [message.about for message in run(CHAT, events=events, read_entity=read_entity).messages]
+
+    assert list_paged(check(component="sw"), check(1, resource="http")) == ["sw"]
+    assert list_paged(check(component="sw"), check(1, resource="http"), check(3, state=0)) == ["sw", "web/http"]
