@@ -1,8 +1,11 @@
 """A replay counts the alarms that a rule would have silenced, and those that it would only have delayed."""
 
+from dataclasses import replace
+
 from canopsis.core.rules.rule import parse
 from canopsis.core.suggestions.replay import KINDS, fields_needed
-from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at, replayer, step
+from tests.support.replay import build_stored
+from tests.unit.core.suggestions.past import DAY, HOUR, MINUTE, alarm, at, replayer, step
 
 
 def replay(rule, alarms, **options):
@@ -110,3 +113,12 @@ def test_a_rule_simulation_requests_the_alarm_fields_that_the_rule_uses():
     assert fields_needed(parse(KINDS["delay-rule"].struct, rule | {"problem_delay": "5m"})) == {"team"}
     grouping = parse(KINDS["grouping-rule"].struct, rule | {"by": "field", "same": ["owner"]})
     assert fields_needed(grouping) >= {"team", "owner"}
+
+
+def test_only_the_first_day_of_an_alarm_is_replayed_so_a_longer_one_never_counts_as_silenced():
+    rule = {"kind": "notification-rule", "id": "all", "pattern": {"state": 2}, "repeat": "10h", "to": ["a@example.org"]}
+    reminding = replace(replayer(), stored=build_stored(rule, since=at(0)))
+    window = {"id": "r", "pattern": {"state": 2}, "start": "2026-03-02T00:00Z", "stop": "2026-03-09T00:00Z"}
+    result = reminding.replay_rule(parse(KINDS["maintenance-window"].struct, window), [alarm("web", at(1), 3 * DAY)])
+    # The first day has the page, and the reminders after 10 and 20 hours.
+    assert (result.pages_saved, result.silenced, result.delayed) == (3, 0, 1)
