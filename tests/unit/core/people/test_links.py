@@ -78,3 +78,12 @@ def test_an_id_is_made_from_the_name_or_else_the_address(name, mail, expected):
 
 def test_a_login_in_another_script_gets_a_contact_named_after_its_address():
     assert make_id_of_login("王伟", "wei@example.org", taken=[]) == "wei"
+
+
+@pytest.mark.parametrize(("login", "expected"), [("A.Lee", "A.Lee"), ("ann@corp", "ann_corp"), ("bob", "bob-2")])
+def test_the_contact_of_a_login_is_named_after_it_as_far_as_an_id_allows(login, expected):
+    assert make_id_of_login(login, "other@example.org", taken=["Bob"]) == expected
+
+
+def test_a_pair_that_was_declared_to_be_two_people_is_no_longer_listed():
+    assert doubts([contact()], [replace(LOGIN, distinct_from=["ann-lee"])]) == []
