@@ -7,6 +7,7 @@ import pytest
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.absences import Absence, Attendance, CoveredShift, override_key
 from canopsis.core.on_call.covers import AbsenceCover, list_covers
+from canopsis.core.on_call.layer import RotaLayer
 from canopsis.core.on_call.rota import Override, Rota
 
 START, DAY = datetime(2025, 1, 6, tzinfo=UTC), timedelta(days=1)
@@ -128,3 +129,26 @@ def test_a_stand_in_counts_among_the_contacts_of_a_rota_until_the_absence_ends()
     rota = rota_with([away("ann", "di"), away("bob")])
     assert set(rota.contacts(since=at_day(0))) == {"ann", "bob", "cy", "di"}
     assert set(rota.contacts(since=at_day(1))) == {"ann", "bob", "cy"}
+
+
+@pytest.mark.parametrize(
+    ("absences", "order"),
+    [
+        pytest.param([away("cy")], ["di"], id="next in the layer"),
+        pytest.param([away("cy"), away("di")], ["ann"], id="lower layer"),
+        pytest.param(
+            [away("cy", "eve", is_replacement_last_resort=True), away("di"), away("eve")],
+            ["ann"],
+            id="lower layer before a last resort",
+        ),
+        pytest.param(
+            [away("ann", "eve", is_replacement_last_resort=True), away("cy"), away("di"), away("eve")],
+            ["eve"],
+            id="last resort of the lower layer",
+        ),
+        pytest.param([away("ann"), away("cy"), away("di")], [], id="nobody"),
+    ],
+)
+def test_the_layer_below_applies_if_all_members_of_a_layer_are_away(absences, order):
+    rota = rota_with(absences, "ann", layers=[RotaLayer(members=["cy", "di"], start=START)])
+    assert shifts.on_call(rota, START.timestamp()) == order

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from canopsis.core.config_as_code.items import canonical_form
 from canopsis.core.on_call.edits import continue_turns
 from canopsis.core.on_call.rota import Rota
-from canopsis.core.on_call.shifts import between, on_call
+from canopsis.core.on_call.shifts import between, list_turns, on_call
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
 from tests.unit.core.on_call.test_shifts import DAY, OPS, at, lengths, rota
@@ -37,6 +37,13 @@ def test_a_shadow_accompanies_the_first_on_call_and_is_never_on_call_alone():
     assert [(shift.contacts, shift.shadows) for shift in shifts] == [(["a", "b", "c"], ("new",)), ([], ())]
 
 
+def test_the_turns_of_a_layer_are_listed_as_planned_even_where_a_later_layer_hides_them():
+    own_layer, _ = rota(layers=[WEEKEND]).list_layers()
+    since, handover, until = at("2026-03-27T00:00Z"), at("2026-03-30T09:00+02:00"), at("2026-04-01T00:00Z")
+    turns = [(turn.contacts, turn.start, turn.stop) for turn in list_turns(own_layer, [], since, until)]
+    assert turns == [(["a"], since, handover), (["b"], handover, until)]
+
+
 def test_an_export_writes_the_times_of_a_layer_in_its_zone():
     layer = WEEKEND | {"timezone": "Asia/Tokyo"}
     assert canonical_form(rota(layers=[layer]))["layers"] == [layer]
@@ -51,6 +58,8 @@ def test_an_export_writes_the_times_of_a_layer_in_its_zone():
         ({"layers": [WEEKEND | {"start": None}]}, "layers[0].start"),
         ({"layers": [WEEKEND | {"stop": "2020-01-01T00:00"}]}, "layers[0].stop"),
         ({"layers": [WEEKEND | {"every": "5m"}]}, "layers[0].every"),
+        ({"layers": ["Weekend"]}, "layers[0]"),
+        ({"layers": [WEEKEND | {"timezone": 9, "start": "2026-03-23T09:00Z"}]}, "layers[0].timezone"),
         ({"layers": [WEEKEND], "members": [], "hours": ["Mon-Fri"]}, "hours"),
     ],
 )
@@ -87,6 +96,20 @@ def test_a_layer_keeps_its_turn_when_it_is_moved_and_renamed():
     own = {"name": "All week", "members": list("abcd"), "start": OPS["start"]}
     moved = edit(stored, members=[], layers=[WEEKEND | {"name": "Days off"}, own])
     assert on_call(moved, NOW) == on_call(stored, NOW)
+
+
+def test_a_new_layer_with_the_same_members_does_not_take_over_the_turn_of_the_existing_one():
+    stored = edit(rota(), members=list("abcd"))
+    extended = edit(stored, members=list("abcd"), layers=[WEEKEND | {"members": list("abcd")}])
+    assert on_call(extended, NOW) == on_call(stored, NOW)
+    assert extended.layers[0].offset == 0
+
+
+def test_a_rota_that_is_emptied_and_filled_again_begins_with_its_first_member():
+    emptied = edit(edit(rota(), members=list("abcd")), members=[], start=None)
+    assert on_call(emptied, NOW) == []
+    refilled = edit(emptied, members=list("xyz"), start="2026-04-20T09:00", offset=emptied.offset)
+    assert on_call(refilled, NOW) == ["x", "y", "z"]
 
 
 @given(

@@ -76,3 +76,10 @@ def test_an_invalid_address_is_rejected(text):
 def test_an_invalid_team_is_rejected_with_its_field(fields, field):
     with pytest.raises(InvalidRule, match=field):
         parse(Team, {"id": "t"} | fields)
+
+
+@pytest.mark.parametrize(("field", "entries"), [("members", ["ann", ""]), ("rota", ["net", ""])])
+def test_an_empty_entry_in_a_team_is_rejected(field, entries):
+    with pytest.raises(InvalidRule, match="without empty entries") as raised:
+        parse(Team, {"id": "t", field: entries})
+    assert raised.value.field == field
