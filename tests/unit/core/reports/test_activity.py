@@ -9,7 +9,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shift_record import build_version
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages, time_of_day
-from canopsis.core.reports.report_settings import DEFAULT_SETTINGS
+from canopsis.core.reports.report_settings import DEFAULT_SETTINGS, ReportSettings
 from canopsis.core.reports.subjects import EVERYTHING
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
@@ -76,3 +76,32 @@ def test_events_count_for_each_site_and_business_service_of_their_entity():
     by_subject = sum_events({("a", ""): 2, ("gone", ""): 3}, entities, "site")
     event_counts = {key: sums.counts["events"] for key, sums in by_subject.items()}
     assert event_counts == {EVERYTHING: 5, "site:paris": 2, "site:lyon": 2, "business_service:shop": 2}
+
+
+def test_a_digest_counts_as_one_page_for_each_alert_name_in_it():
+    alerts = [{"entity_id": "a", "alert_names": ["Disk"]}, {"entity_id": "b", "alert_names": ["Disk", "Load"]}]
+    sums = sum_pages([Page(0, "sms", "", alerts)], 0, contacts={}, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)
+    assert sums[EVERYTHING].pages_by_name == {"Disk": 1, "Load": 1}
+
+
+@pytest.mark.parametrize(
+    ("report_zone", "rota_zones", "expected"),
+    [
+        pytest.param("Europe/Paris", {"bob": "Asia/Tokyo"}, "off_hours", id="report settings"),
+        pytest.param("UTC", {"bob": "Asia/Tokyo", "cy": "Europe/Paris", "di": "Europe/Paris"}, "night", id="own rota"),
+        pytest.param(
+            "UTC",
+            {"bob": "UTC", "cy": "Asia/Tokyo", "di": "Europe/Paris", "eve": "Europe/Paris"},
+            "off_hours",
+            id="most other rotas",
+        ),
+        pytest.param("UTC", {}, "business_hours", id="UTC"),
+    ],
+)
+def test_a_person_without_a_zone_has_that_of_the_reports_or_else_of_the_rotas(report_zone, rota_zones, expected):
+    # 02:00 in Tokyo is 19:00 in Paris, and 17:00 in UTC.
+    page = Page(at("02:00"), "sms", "bob", [{"entity_id": "component:db"}])
+    rotas = [Rota(id=member, members=[member], timezone=zone) for member, zone in rota_zones.items()]
+    settings = ReportSettings(id="default", timezone=report_zone)
+    sums = sum_pages([page], 0, contacts={}, receivers=RECEIVERS, settings=settings, rotas=rotas)
+    assert sums[EVERYTHING].people["bob"].counts == {"pages": 1, expected: 1}

@@ -147,3 +147,21 @@ def test_changing_report_settings_invalidates_stored_summaries():
 
 def test_a_report_has_no_trends_before_anything_is_counted():
     assert find_trends(report(counted_until=None)) == {}
+
+
+def test_the_notes_say_that_events_are_missing_because_disk_space_was_short():
+    june = report()
+    june.events_incomplete = True
+    assert document_of(june, None, ENGLISH).notes[-1].startswith("Disk space was short")
+
+
+@pytest.mark.parametrize(
+    ("previous", "cells"),
+    [(None, ["2", "10 s", "30 s", "20 s"]), (5, ["2 (1)", "10 s (5 s)", "30 s (5 s)", "20 s (5 s)"])],
+)
+def test_the_time_to_acknowledge_of_a_person_includes_that_of_their_login(previous, cells):
+    current = summed(alarm(step("ack", 10)), alarm(step("ack", 30) | {"author": "alee"}))[EVERYTHING]
+    earlier = summed(alarm(step("ack", previous)))[EVERYTHING] if previous else None
+    contacts = {"ann": Contact(id="ann", name="Ann Lee", user="alee", to=[])}
+    people = build_workloads(["ann", "bob"], current, earlier, contacts)
+    assert rows("Time to acknowledge by person", people=people) == [["Ann Lee", *cells]]

@@ -4,7 +4,7 @@ from datetime import date
 
 import pytest
 
-from canopsis.core.alarms.alarm import TEST_TAG
+from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.reports.alarm_sums import needs_older_steps, sum_alarms
 from canopsis.core.reports.subjects import EVERYTHING, Subject
 from canopsis.core.reports.sums import Durations, PersonSums, Sums, added_up
@@ -100,3 +100,14 @@ def test_trimming_the_per_check_counts_keeps_the_totals():
 def test_a_repair_is_a_successful_automatic_run_whose_alarm_cleared_unacknowledged(stored, run, expected):
     counts = summed(stored | {"automatic_run": run})[EVERYTHING].counts
     assert [counts.get(name, 0) for name in ("automatic_runs", "repairs", "pages_saved")] == expected
+
+
+def test_alarms_and_those_that_healed_untouched_are_counted_by_alert_name():
+    sums = summed(alarm(alert_names=["Disk"]), alarm(state=2, alert_names=["Disk", "Load"]))[EVERYTHING]
+    assert (sums.alarms_by_name, sums.healed_by_name) == ({"Disk": 2, "Load": 1}, {"Disk": 1})
+
+
+@pytest.mark.parametrize("author", ["", SYSTEM])
+def test_an_acknowledgement_that_no_person_made_counts_only_in_the_total(author):
+    sums = summed(alarm(step("ack", 5) | {"author": author}))[EVERYTHING]
+    assert (sums.to_acknowledge.total, sums.to_acknowledge_by_author) == (5, {})
