@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.core.schedules.schedule import Period
-from canopsis.core.status_pages.announcements import announce_change, announce_update, compare_work
+from canopsis.core.status_pages.announcements import WorkChange, announce_change, announce_update, compare_work
 from canopsis.core.status_pages.planned_work import PlannedWork, next_work, upcoming_work
 from canopsis.core.status_pages.status_page import AffectedService, IncidentUpdate, PublicService, StatusPage
 
@@ -78,3 +78,23 @@ def test_work_that_is_postponed_by_a_month_leaves_the_page_but_is_not_announced_
     assert upcoming_work(page, windows, now=0) == []
     [change], _ = compare_work([work(2)], next_work(page, windows, now=0), now=0)
     assert (change.kind, change.work) == ("work_changed", work(32))
+
+
+def announcement_of_incident(incident):
+    texts = dict.fromkeys(("id", "page", "title", "message", "author"), "x")
+    update = IncidentUpdate(incident=incident, phase="identified", created=0, services=[], **texts)
+    return announce_update(update, [update])
+
+
+@pytest.mark.parametrize(("later_incident", "is_overtaken"), [("outage", True), ("other", False)])
+def test_an_update_is_overtaken_only_by_a_later_one_of_the_same_incident(later_incident, is_overtaken):
+    queued = [announcement_of_incident(later_incident)]
+    assert announcement_of_incident("outage").is_overtaken(queued, now=2 * DAY) is is_overtaken
+
+
+def test_planned_work_is_overtaken_once_it_has_ended_or_is_cancelled():
+    planned = announce_change(WorkChange("work_planned", work(2)), "p", now=0)
+    cancelled = announce_change(WorkChange("work_cancelled", work(2)), "p", now=60)
+    assert not planned.is_overtaken([announcement_of_incident("outage")], now=2.5 * DAY)
+    assert planned.is_overtaken([], now=4 * DAY)
+    assert planned.is_overtaken([cancelled], now=DAY)
