@@ -42,17 +42,6 @@ def check_pending(alert: Alert) -> Verdict | None:
     return None if until is None else Verdict("pending", until=until)
 
 
-def find_mute(alert: Alert) -> Verdict | None:
-    return check_maintenance(alert) or check_handled(alert) or check_pending(alert)
-
-
-def check_duration(alert: Alert, due_at: float | None, now: float) -> Verdict | None:
-    """Delay notifications until ``due_at``, which is None while the alarm is OK or does not match the rule."""
-    if due_at is None:
-        return Verdict("unmatched" if alert["state"] else "ok")
-    return Verdict("young", until=due_at) if now < due_at else None
-
-
 def check_schedule(rule: ActiveRule, now: float) -> Verdict | None:
     """Delay notifications while the rule is outside its scheduled hours."""
     period = rule.schedule.next(now)

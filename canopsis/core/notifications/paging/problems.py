@@ -145,10 +145,6 @@ class Problem:
         """A page about an earlier start of the alert does not count. One about its cause can."""
         return cover.page.is_delivered and (bool(self.stays) or cover.page.entry.at >= self.renewed_at)
 
-    @property
-    def is_muted_by_cause(self) -> bool:
-        return self.mute is not None and self.mute.scope == "with_cause"
-
 
 def filter_owners(owners: tuple[str, ...], rule: CompiledRule, directory: Directory) -> tuple[str, ...]:
     """Filter a team, an owner and an assignee down to those that affect who is paged."""
