@@ -135,6 +135,12 @@ class TestWindowThatBeganBeforeTheChecksArrived:
         site.fire(key, 0)
         assert reported_durations(site) == []
 
+    def test_the_report_is_sent_although_the_check_already_fails_again_within_the_window(self, key):
+        site = Site(rule(), windows=[window(30 * MINUTE)])
+        with site.sender_down():
+            send_backlog(site, key, *self.AGES, 20 * MINUTE)
+        assert reported_durations(site) == [20 * MINUTE]
+
     def test_a_failure_that_goes_on_pages_only_after_the_window(self, key):
         site = Site(rule(), windows=[window(30 * MINUTE, -15 * MINUTE)])
         send_backlog(site, key, self.AGES[0])

@@ -18,3 +18,15 @@ def test_a_group_is_evaluated_when_a_former_member_that_may_have_its_timer_forge
     tracker.put(tracked("web1", similar="", rev=2))
 
     assert tracker.take_groups(limit=10) == [{"web2"}]
+
+
+def test_a_changed_alarm_comes_before_a_sweep_that_needs_several_rounds():
+    tracker = Tracker()
+    for name in "abc":
+        tracker.put(tracked(name, similar=""))
+    tracker.begin_sweep()
+    tracker.wake(["c"])
+
+    assert tracker.take_groups(limit=2) == [{"c"}, {"a"}]
+    assert tracker.take_groups(limit=2) == [{"b"}]
+    assert not tracker.has_work
