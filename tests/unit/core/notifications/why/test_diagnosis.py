@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.alarms.alarm import UnnotifiedMark
+from canopsis.core.alarms.alarm import SYSTEM, UnnotifiedMark
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.notifications.why.diagnosis import diagnose, index_failing_problems
 from canopsis.core.rules.rule_set import build_rule_set
@@ -144,3 +144,9 @@ def test_an_otherwise_rule_is_expected_to_page_only_for_what_is_left_over():
     assert diagnosis({"nobody": True}, otherwise) == Diagnosis("nobody", "r0")
     left_over = diagnosis(PAGE | {"pattern": {"state": 1}}, otherwise)
     assert (left_over.reason, left_over.rule) == ("unseen", "r1")
+
+
+def test_an_alarm_about_canopsis_itself_is_reported_even_on_a_site_without_rules():
+    full_disk = critical_alarm(connector=SYSTEM, connector_name="forecasts")
+    assert diagnosis(alarm=full_disk) == Diagnosis("no_rule", deadline=BEGAN)
+    assert diagnosis().only_listed

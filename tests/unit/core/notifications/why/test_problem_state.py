@@ -249,3 +249,29 @@ def test_an_ended_alert_still_lists_who_was_paged_for_it():
     site.wait(3600)
     ended = select_alarm(site.decide(), site.alarm).list_ended_alerts(site.alarm)
     assert [(alert.text, alert.paged) for alert in ended] == [("a", ("Ann",))]
+
+
+def test_a_test_alarm_is_not_notified_although_a_rule_matches_it():
+    site = Site(rule(after=0))
+    site.check(tags=["canopsis:test"])
+    assert summarise(site) == ("not_notified", "no_paging_rule")
+
+
+def test_an_alert_that_fired_after_the_decision_is_left_out_of_the_list():
+    site = page_alert(Site(rule()), "a")
+    decision = site.decide()
+    site.fire("b")
+    assert [listed.alert.output for listed in select_alarm(decision, site.alarm).list_alerts(site.alarm)] == ["a"]
+
+
+def test_a_page_by_one_rule_does_not_hide_that_another_has_reached_nobody():
+    site = Site(rule("ann", after=0, to=["contact:ann"]), rule("web", after=0, to=["contact:web"]), rotas={})
+    site.fail(WEB)
+    site.check()
+    assert (*summarise(site), derive(site).rule) == ("not_notified", "failed", "web")
+
+
+def test_an_alert_that_joins_a_paged_alarm_waits_for_the_delay_of_its_rule():
+    site = page_alert(Site(rule()), "a")
+    site.fire("b")
+    assert (*summarise(site), derive(site).until) == ("waiting", "joined", soon(15))
