@@ -172,3 +172,12 @@ def test_a_service_that_is_named_after_its_output_is_not_said_twice(text):
     raw = {"connector": "pagerduty", "connector_name": "x", "component": "db1", "resource": text[:80].strip()}
     change = apply(normalise(raw | {"state": 2, "output": text}, NOW), None, RULES, NOW)
     assert render(change).subject == f"CRITICAL db1: {text}"
+
+
+def test_a_long_place_loses_its_last_labels_before_its_host_or_cluster():
+    labels = {"alertname": "Lag", "instance": "mq1", "cluster": "prod", "queue": "orders", "vhost": "shop-" * 9}
+    assert render(report(labels, {"summary": "Too slow."})).subject == "CRITICAL mq1 orders in prod: Too slow. [Lag]"
+
+
+def test_an_sms_or_a_call_keeps_the_subject_that_the_rule_has_set():
+    assert render(report(DISK, FULL), subject="Call the DBA").brief_subject == "Call the DBA"
