@@ -1,9 +1,12 @@
 """The validation and message templates of notification rules."""
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
+from canopsis.core.notifications.messages.message import DigestItem
+from canopsis.core.notifications.rule import find_shared_body
 from canopsis.core.rules.notification import KIND, CompiledRule, NotificationRule
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import compile_action
@@ -67,3 +70,44 @@ def test_invalid_rule_is_rejected_with_the_allowed_values(fields, field, allowed
         compile_rule(**fields)
     assert refused.value.field == field
     assert allowed in refused.value.allowed
+
+
+@pytest.mark.parametrize(
+    ("field", "value"),
+    [
+        ("to", ["chat"]),
+        ("escalate", [{"after": "5m", "to": ["chat"]}]),
+        ("notifier", "slack"),
+        ("repeat", "1h"),
+        ("ack_timeout", "1h"),
+        ("settings", {"url": "https://chat.example.org/s3cret"}),
+    ],
+)
+def test_a_rule_that_pages_nobody_rejects_the_fields_for_sending_without_showing_a_secret(field, value):
+    with pytest.raises(InvalidRule) as rejected:
+        compile_rule(**{"nobody": True, "notifier": ""} | {field: value})
+    assert rejected.value.field == field
+    assert "s3cret" not in str(rejected.value)
+
+
+@pytest.mark.parametrize(
+    ("receiver", "rule_id", "digest_of", "body"),
+    [
+        pytest.param("hook", "(by hand)", [], "own", id="all its rules have a body"),
+        pytest.param("chat", "(by hand)", [], "", id="one of its rules has none"),
+        pytest.param("unused", "(by hand)", [], "", id="no rule names it"),
+        pytest.param("chat", "", ["templated"], "own", id="digest of rules with a body"),
+        pytest.param("chat", "", ["templated", "plain"], "", id="mixed digest"),
+        pytest.param("hook", "templated", [], "", id="the rule has written the message"),
+    ],
+)
+def test_a_webhook_borrows_the_body_of_its_rules_for_a_digest_or_an_alarm_sent_by_hand(
+    receiver, rule_id, digest_of, body
+):
+    rules = {
+        "templated": compile_rule(notifier="", to=["hook", "chat"], body="own"),
+        "plain": compile_rule(notifier="", to=["chat"]),
+    }
+    folded = tuple(DigestItem("n", "a1", "subject", ("opened",), rule=sender) for sender in digest_of)
+    message = replace(compile_rule().message("n1", ALERT), rule=rule_id, folded=folded)
+    assert find_shared_body(message, receiver, rules) == body

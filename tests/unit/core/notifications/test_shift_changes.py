@@ -77,3 +77,9 @@ def test_disabling_the_holder_of_an_override_or_a_stand_in_notifies_the_next_mem
         sent = notices(disable(stored, "nobody", absences), disable(stored, "d", absences))
         assert "On call from Tue 24 Mar 18:00 CET until Wed 25 Mar 09:00 CET" in sent["b"].text
         assert sent["m"].subject == "Di can no longer be on call for ops"
+
+
+def test_an_override_that_spans_a_handover_is_reported_as_one_period():
+    period = {"start": "2026-03-29T18:00", "stop": "2026-03-31T09:00"}
+    sent = notices(rota(overrides=[stand_in("m", **period)]), rota(overrides=[stand_in("d", **period)]))
+    assert sent["d"].text == "On call from Sun 29 Mar 18:00 CEST until Tue 31 Mar 09:00 CEST\nOn call now: Ann"
