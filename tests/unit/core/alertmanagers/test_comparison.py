@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from canopsis.core.alertmanagers.alertmanager import Reading, RemoteAlert, RemoteAlertStatus, RemoteSilence
-from canopsis.core.alertmanagers.comparison import Comparison, track_alerts
+from canopsis.core.alertmanagers.comparison import Comparison, lift_silences, track_alerts
 from canopsis.core.event_types.alert_status import STATUSES, AlertStatus
 from canopsis.core.lifecycle.timers import due_events, internal_event
 from canopsis.core.subject import names_of
@@ -134,3 +134,16 @@ def test_the_alarm_about_a_stopped_watchdog_is_not_ended_by_its_absence():
     site = Site(alert_starts=None)
     site.comparison.is_confirmed = True
     assert [site.read(at).state for at in (10, 5000)] == [2, 2]
+
+
+def test_an_alert_of_another_tool_with_the_same_source_name_is_not_ended_by_its_absence():
+    site = Site(connector="grafana")
+    site.comparison.is_confirmed = True
+    assert [site.read(at).state for at in (10, 5000)] == [2, 2]
+
+
+def test_the_silences_of_an_alertmanager_that_is_no_longer_read_are_lifted():
+    site = Site("a", "b")
+    site.read(10, remote("a", silenced=True), remote("b"))
+    [change] = lift_silences(track_alerts("am", {}, site.alarm.alerts), NOW + 20)
+    assert (change.status.replica, change.status.silence, change.status.has_ended) == ("a", None, False)
