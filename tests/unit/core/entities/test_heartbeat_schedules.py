@@ -38,6 +38,15 @@ def test_the_deadline_is_the_next_run_plus_the_grace_time(cron, last_call, deadl
     assert watch.due(at(last_call)) == at(deadline) - 600
 
 
+@pytest.mark.parametrize(
+    ("schedule", "next_deadline"),
+    [({"cron": "0 9 * * mon-fri"}, "2027-01-11T09:10+01:00"), ({"every": "1h"}, "2027-01-08T10:10+01:00")],
+)
+def test_after_a_missed_run_the_grace_time_counts_from_the_next_run(schedule, next_deadline):
+    watch = heartbeat(**schedule).watch()
+    assert watch.next_deadline(at("2027-01-08T09:10+01:00")) == at(next_deadline)
+
+
 def test_a_cron_run_scheduled_exactly_when_closed_hours_end_is_still_expected():
     watch = heartbeat(cron="0 * * * *").watch()
     assert watch.deadline_from(at("2027-01-08T08:00+01:00")) == at("2027-01-08T08:10+01:00")
