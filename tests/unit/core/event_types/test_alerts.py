@@ -9,6 +9,7 @@ from canopsis.core.alarms.alert_overflow import MAX_ALERTS
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types.ack import Ack, AckRemove
+from canopsis.core.event_types.alerts import OWN_ALERT_ONLY
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.snooze import Snooze
@@ -262,3 +263,18 @@ def test_resolving_one_alert_by_hand_keeps_the_alarm_open_and_records_the_reason
     assert (alarm.open, alarm.state, [firing.fingerprint for firing in alarm.alerts]) == (True, 1, ["b"])
     comments = [(step.author, step.message) for step in alarm.steps if step.type == "comment"]
     assert comments == [("ann", "drained the queue")]
+
+
+@pytest.mark.parametrize(
+    ("checks", "acknowledged", "covers_alarm"),
+    [
+        pytest.param([check(2, 0, "e1")], [""], True, id="its own check"),
+        pytest.param([alert("a", 2, 0, "e1"), alert("b", 1, 5, "e2")], ["a", "b"], True, id="its own alerts"),
+        pytest.param([check(2, 0, "e1", connector_name="nag2")], [], False, id="another source"),
+        pytest.param([check(2, 0, "e1"), alert("a", 2, 5, "e2", connector="zabbix")], [""], False, id="both"),
+    ],
+)
+def test_a_send_only_key_acknowledges_only_the_alerts_of_its_own_source(checks, acknowledged, covers_alarm):
+    ack = act(Ack, 10, "ack", extra={OWN_ALERT_ONLY: True})
+    alarm = alarm_after(*checks, structs.replace(ack, connector="nagios", connector_name="nag1"))
+    assert (keys_with_mark(alarm, "ack"), alarm.ack is not None) == (acknowledged, covers_alarm)

@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from canopsis.core.alarms.alarm import SYSTEM, SnoozeMark
 from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.snooze import Snooze, Unsnooze
 from canopsis.core.events.event import Event
@@ -104,3 +105,18 @@ def test_the_end_of_one_snooze_does_not_end_the_next():
     change = apply(replace(over, event_id="u2"), again)
     assert change is not None
     assert (change.steps, change.fields, change.alarm.snooze) == ((), {"wake_at"}, again.snooze)
+
+
+@pytest.mark.parametrize(("fields", "replaces"), [({}, True), ({"alert_fingerprint": "disk"}, False)])
+def test_a_request_to_snooze_one_alert_does_not_replace_the_snooze_of_the_alarm(fields, replaces):
+    alerts = (check(2, 0, key, alert_fingerprint=key) for key in ("disk", "load"))
+    alarm = alarm_after(*alerts, act(Snooze, 5, "s1"))
+    assert EVENT_TYPES["snooze"].overrides(alarm, fields) is replaces
+
+
+def test_an_expired_snooze_whose_timer_is_late_does_not_mute_a_plain_check():
+    snoozed = alarm_after(check(2, 0, "e1", alert_fingerprint="disk"), act(Snooze, 5, "s1", duration=60.0))
+    recovered = alarm_after(check(0, 70, "e2", alert_fingerprint="disk"), alarm=snoozed)
+    assert recovered.snooze is not None
+    alarm = alarm_after(check(2, 80, "e3", "no ping"), alarm=recovered)
+    assert (alarm.state, alarm.snooze, alarm.steps[-1].message) == (2, None, "A new alert fired: no ping")
