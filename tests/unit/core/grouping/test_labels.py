@@ -47,6 +47,11 @@ def test_the_error_for_a_bare_label_shows_how_to_write_it(name):
         parse(GroupingRule, SWITCH | {"same": [name]})
 
 
+def test_the_error_for_the_alias_of_a_field_offers_both_the_field_and_the_label():
+    with pytest.raises(InvalidRule, match=r"Use component, or tags\.host for the label"):
+        parse(GroupingRule, SWITCH | {"same": ["host"]})
+
+
 def test_the_tag_of_a_plain_check_counts_as_a_label():
     scenario = fail_switch_in_oslo("tags.site")
     scenario.set_state("oslo2/ServerDown", tags=["site:oslo"])
