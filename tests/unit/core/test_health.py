@@ -5,7 +5,9 @@ from dataclasses import replace
 import pytest
 
 from canopsis.core import health
-from canopsis.core.health import DeadLetterSummary, HealthFacts, Instance, Problem, Process, Queue, Server
+from canopsis.core.disk_reserve.reserve import Shortage
+from canopsis.core.health import DeadLetterSummary, HealthFacts, Instance, Problem, Process, Queue, Server, SpoolBacklog
+from canopsis.core.references.dangling import DanglingReference
 
 CHAIN = (Process("cleaner", ("in",)), Process("worker", ("w.00", "w.01"), 2))
 CLEANER = Instance("instance:cleaner:h1:1", "cleaner", "h1", 1.0, starts=(500.0,))
@@ -294,3 +296,44 @@ def test_many_sources_that_lose_failures_are_summarised():
     *listed, summary = problems_with(lost=lost)
     assert len(listed) == health.MAX_LISTED_SOURCES
     assert summary == ("warning", "sources", "2 more lose failures")
+
+
+@pytest.mark.parametrize("is_severe", [False, True])
+def test_a_shortage_of_disk_space_degrades_the_site_and_says_what_is_not_stored(is_severe):
+    shortage = Shortage(start=0.0, member="db1:27017", free_mb=900, needed_mb=2150, is_severe=is_severe)
+    [problem] = health.problems(replace(GOOD, shortage=shortage))
+    assert (problem.severity, problem.where) == ("degraded", health.DISK_RESERVE)
+    assert "db1:27017 has 900 MB" in problem.what
+    assert "metrics" in problem.what
+    assert ("log events and traps" in problem.what) is is_severe
+    assert "2150 MB" in problem.todo
+
+
+@pytest.mark.parametrize(
+    ("spool", "severity", "text"),
+    [
+        (SpoolBacklog("h1", posts=1, age=60.0), "warning", "1 post waits"),
+        (SpoolBacklog("h1", posts=3, age=61.0), "down", "3 posts wait"),
+        (SpoolBacklog("h1", rejected=2), "warning", "2 accepted posts were set aside"),
+        (SpoolBacklog("h1", error="Permission denied"), "degraded", "Permission denied"),
+    ],
+)
+def test_a_spool_problem_takes_the_site_down_only_if_a_post_has_waited_for_over_a_minute(spool, severity, text):
+    [problem] = health.problems(replace(GOOD, spool=spool))
+    assert (problem.severity, problem.where) == (severity, "the web server's spool on h1")
+    assert text in problem.what
+
+
+def test_queues_that_the_web_server_may_not_inspect_are_only_a_warning():
+    severity, _, what = only_problem(servers=(DATABASE, replace(BROKER, denied=("w.00", "w.01"))))
+    assert severity == "warning"
+    assert "inspect w.00, w.01" in what
+
+
+def test_the_first_twenty_dangling_references_are_listed_and_the_others_are_counted():
+    reference = DanglingReference(
+        kind="notification-rule", item_name="Nights", field="to", target="contact", name="anne", reason="missing"
+    )
+    *listed, rest = problems_with(dangling=[reference] * 23)
+    assert listed == [("warning", "notification rule Nights", "to names the contact anne, which does not exist")] * 20
+    assert rest == ("warning", "references", "3 more lead nowhere")
