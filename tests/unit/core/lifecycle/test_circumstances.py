@@ -283,3 +283,12 @@ def test_an_alert_that_joins_waits_for_its_own_delay_without_postponing_the_firs
     assert [alert.pending_until for alert in life.alarm.alerts] == [NOW + 60, NOW + 100]
     assert life.wait(19).announced == []
     assert life.wait(1).announced == ["opened stateinc statusinc"]
+
+
+def test_a_check_that_brings_the_new_team_of_a_host_puts_all_alerts_in_the_window_of_that_team():
+    life = Life(windows=[window(-60, 3600, pattern={"team": "dba"})])
+    life.apply(check(2, 0, "", alert_fingerprint="disk"))
+    assert life.alarm.maintenance is None
+    life.known = KnownEntity(team="dba")
+    life.wait(10).apply(check(1, 10, "", alert_fingerprint="load"))
+    assert [alert.maintenance is not None for alert in life.alarm.alerts] == [True, True]
