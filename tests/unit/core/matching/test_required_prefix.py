@@ -46,6 +46,7 @@ VALUES = ["".join(letters) for length in range(4) for letters in product("abAé(
         ("^*web", ""),
         ("^(?i)*7", ""),
         ("web", ""),
+        pytest.param(r"^\C*web", "", id="RE2 finds no range for any bytes"),
     ],
 )
 def test_the_prefix_is_the_text_that_every_match_begins_with(expression, prefix):

@@ -3,6 +3,7 @@
 import pytest
 
 from canopsis.core import parameters
+from canopsis.core.entities.entity import id_of
 from canopsis.core.matching import pattern, search
 from canopsis.errors import InputError
 
@@ -105,3 +106,35 @@ def test_a_star_is_a_wildcard_unless_the_search_is_literal(literal, expected):
     by_word = search.all_words("DB*", ["component"], literal=literal)
     for matches in map(pattern.compile, (by_name, by_word)):
         assert [name for name in ("db*", "db1", "web") if matches({"component": name})] == expected
+
+
+@pytest.mark.parametrize(
+    ("word", "expected"),
+    [
+        ("web1/disk", [("web1", "disk")]),
+        ("/var/log", [("web1", "/var/log")]),
+        ("web1//var/log", [("web1", "/var/log")]),
+        ("eu/db/load", [("eu/db", "load")]),
+        ("cpu%", [("web1", "cpu%")]),
+        ("web2/disk", []),
+        ("resource", []),
+    ],
+)
+def test_a_word_with_a_slash_or_a_percent_sign_is_searched_in_the_names_of_host_and_service(word, expected):
+    services = [("web1", "disk"), ("web1", "/var/log"), ("web1", "cpu%"), ("eu/db", "load")]
+    matches = pattern.compile(search.all_words(word, ["output"], id_field="entity_id"))
+    assert [names for names in services if matches({"entity_id": id_of(*names), "output": ""})] == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("team:ops disk", 'team:"night shift" disk'),
+        ('-team:"ops" host:ops ops', '-team:"night shift" host:ops ops'),
+        ("team:deleted disk", "disk"),
+        (' team:"web"  disk ', ' team:"web"  disk '),
+    ],
+)
+def test_replacing_the_values_of_terms_leaves_the_rest_of_a_search_as_it_was_written(text, expected):
+    new_values = {("team", "ops"): "night shift", ("team", "deleted"): ""}
+    assert search.replace_values(text, lambda name, value: new_values.get((name, value), value)) == expected
