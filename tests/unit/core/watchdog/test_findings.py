@@ -2,7 +2,8 @@
 
 import pytest
 
-from canopsis.core.watchdog.findings import SITE, Inspector
+from canopsis.core.health import DISK_RESERVE
+from canopsis.core.watchdog.findings import DISK, SITE, Inspector
 from canopsis.core.watchdog.outages import update_outages
 
 DOWN = {"severity": "down", "where": "process sender", "what": "no instance is running", "todo": "start it"}
@@ -39,6 +40,11 @@ def test_only_problems_that_stop_the_site_are_failures():
         *(DOWN | {"severity": severity, "where": severity} for severity in ("degraded", "starting", "warning")),
     ]
     assert inspect(status(problems=problems)).failures == {SITE: ["process sender: no instance is running; start it"]}
+
+
+def test_a_shortage_of_disk_space_is_a_failure_although_the_site_is_only_degraded():
+    shortage = {"severity": "degraded", "where": DISK_RESERVE, "what": "db1 has 900 MB free", "todo": "add space"}
+    assert inspect(status(problems=[shortage])).failures == {DISK: ["db1 has 900 MB free; add space"]}
 
 
 @pytest.mark.parametrize(("counts", "expected"), [((5, 6), True), ((5, 5), False), ((5, 0), False), ((5,), False)])

@@ -3,7 +3,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.notifications.happenings import RESOLVED
-from canopsis.core.watchdog.findings import API_KEY, SITE, host_key
+from canopsis.core.watchdog.findings import API_KEY, DISK, SITE, host_key
 from canopsis.core.watchdog.messages import outage_message, sample_message
 from canopsis.core.watchdog.outages import DOWNTIME, Outage
 
@@ -37,6 +37,13 @@ def test_a_rejected_key_is_a_warning_about_the_watchdog():
     outage = structs.replace(DOWN, key=API_KEY)
     assert message_about(outage).subject == "WARNING The Canopsis watchdog cannot check the site"
     assert "can check the site again" in message_about(structs.replace(outage, has_ended=True)).subject
+
+
+def test_a_shortage_of_disk_space_is_critical_and_says_that_paging_still_works():
+    message = message_about(structs.replace(DOWN, key=DISK, details=["db1 has 900 MB free"]))
+    assert (message.subject, message.alert["state"]) == ("CRITICAL Canopsis is running out of disk space", 2)
+    assert "notifications still work" in message.alert["output"]
+    assert "db1 has 900 MB free" in message.alert["output"]
 
 
 def test_a_test_message_says_that_nothing_is_wrong():
