@@ -225,8 +225,6 @@ def _list_stays(problem: Problem, group: Group) -> list[Stay]:
 def _end_at_recovery(stay: Stay, problem: Problem) -> Stay:
     """A cause does not explain an alert that has been OK since the cause began, or that came back after it ended."""
     timeline, alerts = problem.timeline, problem.member.history.alerts
-    if not timeline.failures:
-        return stay
     ends = [timeline.returned_at] if timeline.began_at <= stay.recovered_at < timeline.returned_at else []
     # Grouping has judged an alarm's only alert when it began, but it cannot tell several apart.
     spans = alerts[timeline.alert].spans if len(alerts) > 1 else timeline.spans
