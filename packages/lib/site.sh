@@ -281,6 +281,7 @@ load_check() {
 build_site_as_root() {
     command -v runuser >/dev/null || die "no command runuser: $(how_to_get util-linux)"
     command -v useradd >/dev/null || die "no command useradd: $(how_to_get passwd)"
+    # shellcheck disable=SC2034  # read by check_ports
     SITE_OWNER_UID=$(id -u "$SITE_USER" 2>/dev/null || true)
     read_site
     check_host
