@@ -5,8 +5,8 @@
 SITE_USER=canopsis
 # Set when root started the build. Root builds as the site's user, then enables the site at boot.
 BY_ROOT=${CANOPSIS_BY_ROOT:-}
-# The prefix is also the home folder of the site's user, who may log in. These home files are allowed there and never deleted.
-readonly OF_A_HOME=(.ansible .bash_history .bash_logout .bashrc .profile .ssh)
+# The prefix is also the home folder of the site's user, who may log in. These home files may be there before the first build.
+readonly OF_A_HOME=(.ansible .bash_history .bash_logout .bashrc .cache .config .local .profile .ssh)
 
 build_site() {
     STARTED=$(clock)
@@ -53,7 +53,8 @@ refuse_foreign_folder() {
     done
 }
 
-is_of_a_home() { [[ " ${OF_A_HOME[*]} " == *" $1 "* ]]; }
+# In an existing site, any hidden file counts, because the programs that a job runs on this host write their own.
+is_of_a_home() { [[ " ${OF_A_HOME[*]} " == *" $1 "* || ($1 == .* && -e $(site_file)) ]]; }
 
 # Stores the settings of the last run, so that the ports do not change when a variable is not set again.
 site_file() { printf '%s/var/lib/site.info' "$PREFIX"; }
@@ -439,10 +440,10 @@ delete_prefix() {
     rmdir -- "$PREFIX" 2>/dev/null || true
 }
 
-# Delete everything in the prefix except the given top-level names and the home files.
+# Delete everything in the prefix except the given top-level names and the home files, which are hidden.
 delete_all_but() {
     local name kept=()
-    for name in "${OF_A_HOME[@]}" "$@"; do kept+=(! -name "$name"); done
+    for name in '.*' "$@"; do kept+=(! -name "$name"); done
     find "$PREFIX" -mindepth 1 -maxdepth 1 "${kept[@]}" -exec rm -rf -- {} +
 }
 

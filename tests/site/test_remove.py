@@ -84,12 +84,12 @@ def mounted(fake: Builder, tmp_path: Path, *paths: str) -> Builder:
 
 @pytest.mark.parametrize("words", [("--yes",), ("--keep-data",)], ids=" ".join)
 def test_remove_keeps_the_dotfiles_of_the_site_user(fake, words):
-    """The site's user may log in, with its key, and leave a history and Ansible's folder."""
-    for path in (".ssh/authorized_keys", ".ansible/tmp/x", ".bash_history"):
+    """The site's user may log in with its key, and the programs that it runs leave their own files."""
+    for path in (".ssh/authorized_keys", ".config/procps/toprc", ".viminfo"):
         (fake.prefix / path).parent.mkdir(parents=True, exist_ok=True)
         (fake.prefix / path).write_text("mine")
     fake.do("remove", *words)
-    assert {path.name for path in fake.prefix.iterdir()} - {"etc", "var"} == {".ssh", ".ansible", ".bash_history"}
+    assert {path.name for path in fake.prefix.iterdir()} - {"etc", "var"} == {".ssh", ".config", ".viminfo"}
     assert not (fake.prefix / "opt").exists()
 
 
