@@ -84,7 +84,9 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     [tracked] = call.ask(histories.read_tracked, [alarm.id])
     log = Log(call.ask(delivery_log.read_entries, [tracked.history.id]))
     thread = log.find_thread(tracked.history.id, receiver)
-    if why := _rejection_reason(alarm, receiver, was_sent=any(entry.rule == BY_HAND for entry in thread)):
+    # The message to an assignee has no rule either, but it is only an update.
+    was_sent = any(entry.rule == BY_HAND and entry.kind == "page" for entry in thread)
+    if why := _rejection_reason(alarm, receiver, was_sent=was_sent):
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
 
     entry = _build_entry(call, alarm, tracked, receiver)

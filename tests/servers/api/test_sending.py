@@ -3,10 +3,12 @@
 import hashlib
 
 import pytest
+from msgspec import structs
 
 from canopsis.store import notifications
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo.operations import Insert
 from canopsis.store.paging import delivery_log
 from tests.support.web import key_of, stored_alarm
 
@@ -46,6 +48,15 @@ def test_a_manual_send_request_queues_a_page(web, send_requests, alarm, receiver
     assert [(request.alarm_id, request.event_id, request.receiver) for request in send_requests()] == [
         (alarm, event_id, receiver)
     ]
+
+
+def test_an_alarm_can_be_sent_to_the_receiver_that_notified_its_assignee(web, site_db, send_requests):
+    send(web, "a1", "room")
+    [page] = send_requests()
+    assignment = structs.replace(page, kind="update", happened=("assign",))
+    row = delivery_log.with_entry(Insert({}), assignment).document
+    site_db[notifications.COLLECTION].update_one({"_id": page.id}, {"$set": row})
+    assert send(web, "a1", "room").status == 202
 
 
 @pytest.mark.parametrize(
