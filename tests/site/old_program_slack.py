@@ -33,7 +33,8 @@ def use_features(program, name):
     program.call("POST", f"alarms/{program.alarm(f'{name}-fixed', 'disk')}/resolve", {"message": "Réparé"})
     eventually(lambda: not program.site.listed("alarms", component=f"{name}-fixed"), 60, "the alarm is resolved")
     outage_at = stop_web_server_briefly(program, name)
-    covered_port = cover_followers(program, f"{name}-switch")
+    # Only 1.2.0 stores covered followers, so this step has no meaning after the update.
+    covered_port = cover_followers(program, f"{name}-switch") if name == "before" else None
     return {"slack_message": message, "covered_port": covered_port, "outage_at": outage_at}
 
 
