@@ -2,6 +2,7 @@
 
 import json
 import re
+import threading
 import time
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
@@ -194,7 +195,14 @@ def write_back_window(program, name):
 def review_suggestions(program, name):
     for method in ("PUT", "DELETE", "PUT"):
         program.call(method, f"suggestions/{name}/rejection")
-    delay = {"pattern": {"component": name}, "problem_delay": "2m"}
+    # The delay below silences this alarm, and delays those that are still open.
+    host = f"{name}-blip"
+    program.alarm(host, "ping")
+    threading.Event().wait(1)
+    recovery = {"connector": "old", "connector_name": "program", "component": host, "resource": "ping", "state": 0}
+    program.call("POST", "events", recovery)
+    eventually(lambda: not program.site.listed("alarms", component=host), 60, "the alarm is resolved")
+    delay = {"pattern": {"component": {"$in": [name, host]}}, "problem_delay": "2m"}
     program.call("POST", "suggestions/replay", {"kind": "delay-rule", "rule": delay})
 
 
