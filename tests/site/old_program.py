@@ -56,6 +56,10 @@ def fields(value, path=""):
     if isinstance(value, list):
         return {field for element in value for field in fields(element, path)}
     if isinstance(value, dict):
+        if "$ref" in value and "$defs" in value:
+            # A program finds the root of a JSON schema through $ref, whatever its name is.
+            root = value["$ref"].removeprefix("#/$defs/")
+            value = value | {"$defs": {"ROOT" if name == root else name: item for name, item in value["$defs"].items()}}
         return {path}.union(*(fields(child, f"{path}.{name}") for name, child in value.items()))
     return {path}
 
