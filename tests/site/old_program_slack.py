@@ -33,8 +33,9 @@ def use_features(program, name):
     program.call("POST", f"alarms/{program.alarm(f'{name}-fixed', 'disk')}/resolve", {"message": "Réparé"})
     eventually(lambda: not program.site.listed("alarms", component=f"{name}-fixed"), 60, "the alarm is resolved")
     outage_at = stop_web_server_briefly(program, name)
-    # Only 1.2.0 stores covered followers, so this step has no meaning after the update.
-    covered_port = cover_followers(program, f"{name}-switch") if name == "before" else None
+    fail_ports(program, f"{name}-switch")
+    # Only 1.2.0 stores covered followers.
+    covered_port = find_covered_port(program, f"{name}-switch") if name == "before" else None
     return {"slack_message": message, "covered_port": covered_port, "outage_at": outage_at}
 
 
@@ -76,14 +77,19 @@ def page_channel(program, host):
     return program.slack.messages[post["ts"]]
 
 
-def cover_followers(program, switch):
-    """Fail the ports of a switch that has been paged. Return one port that the page covers."""
+def fail_ports(program, switch):
+    """Fail the ports of a switch that has been paged."""
     ports = [f"port{number:03}" for number in range(STORM_SIZE * len(program.site.one("status")["partitions"]))]
     with program.site.database() as db:
         # The sender matches a new rule a second time, which would give each port a notice of its own.
         rechecking = {"_id": "applied_config", "recheck.0": {"$exists": True}}
         eventually(lambda: not db.notification_progress.find_one(rechecking), 120, "the rules are applied")
-        program.call("POST", "events", [build_check(switch, 2, port) for port in ports])
+    program.call("POST", "events", [build_check(switch, 2, port) for port in ports])
+
+
+def find_covered_port(program, switch):
+    """Return one port that the page for a switch covers."""
+    with program.site.database() as db:
         record = eventually(lambda: db.covered_followers.find_one({"rule": switch}), 60, "the page covers the ports")
     return program.site.one(f"alarms/{record['alarm_ids'][0]}")["resource"]
 
