@@ -51,6 +51,8 @@ def set_up_slack_app(program):
     save_object(program, "slack-settings", "default", program.slack.settings, temporary_id="default")
     program.call("POST", "slack-settings/default/check")
     program.call("PUT", "receivers/ops-channel", {"notifier": "slack_app", "settings": {"channel": "#ops"}})
+    # The site closes its connection a second after the settings were deleted. A command sent just then gets no reply.
+    threading.Event().wait(3)
 
 
 def link_slack_account(program, name):
