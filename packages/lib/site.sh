@@ -53,7 +53,7 @@ refuse_foreign_folder() {
     done
 }
 
-# In an existing site, any hidden file counts, because the programs that a job runs on this host write their own.
+# An existing site may hold any hidden file, because programs that jobs run on this host create such files in the home folder.
 is_of_a_home() { [[ " ${OF_A_HOME[*]} " == *" $1 "* || ($1 == .* && -e $(site_file)) ]]; }
 
 # Stores the settings of the last run, so that the ports do not change when a variable is not set again.

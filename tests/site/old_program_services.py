@@ -195,7 +195,7 @@ def write_back_window(program, name):
 def review_suggestions(program, name):
     for method in ("PUT", "DELETE", "PUT"):
         program.call(method, f"suggestions/{name}/rejection")
-    # The delay below silences this alarm, and delays those that are still open.
+    # The replay needs a short alarm, so that its response lists an example of a silenced one.
     host = f"{name}-blip"
     program.alarm(host, "ping")
     threading.Event().wait(1)

@@ -84,7 +84,7 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     [tracked] = call.ask(histories.read_tracked, [alarm.id])
     log = Log(call.ask(delivery_log.read_entries, [tracked.history.id]))
     thread = log.find_thread(tracked.history.id, receiver)
-    # The message to an assignee has no rule either, but it is only an update.
+    # A message about an assignment is also logged under BY_HAND, so only pages count as an earlier send.
     was_sent = any(entry.rule == BY_HAND and entry.kind == "page" for entry in thread)
     if why := _rejection_reason(alarm, receiver, was_sent=was_sent):
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")

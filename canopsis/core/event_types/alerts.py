@@ -51,7 +51,7 @@ def leaves_other_alerts(event: AlertAction, alarm: Alarm) -> bool:
         return len(alarm.alerts) != 1 or not find_target(event, firing_alerts(alarm))
     if not event.extra.get(OWN_ALERT_ONLY):
         return False
-    # An alarm that is OK has no alert that could be the source's own.
+    # A send-only key may act only on its source's alerts, so it may not act on an alarm that has no firing alert.
     alerts = firing_alerts(alarm)
     return not alerts or not all(_may_act_on(event, alert) for alert in alerts)
 

@@ -226,7 +226,7 @@ def _list_pages(version: ConfigVersion, alert: AlertInput, routes: Sequence[_Rou
     simulation.receive(_send_again(alert.check, at))
     pages: dict[str, _Page] = {}
     while True:
-        # Only the budget may end this early, because it marks the result as incomplete.
+        # The request's work limit bounds this loop. Exceeding it raises, and the preview is then marked as incomplete.
         budget.spend(_STEPS_PER_MOMENT)
         for entry, _snapshot in simulation.settle():
             is_first_page = entry.kind == "page" and entry.occasion not in ("reminder", "handover")

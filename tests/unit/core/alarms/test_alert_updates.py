@@ -1,4 +1,4 @@
-"""What becomes of the acknowledgement and the snooze of checks without a key."""
+"""Acknowledgements and snoozes on checks that have no alert key."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Which reports of several sources, replicas and starts are about the same alert."""
+"""Deciding whether events from different sources or replicas belong to the same alert."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Applying what was read about alerts in their Alertmanager."""
+"""Updating alerts with the status that Canopsis has read from Alertmanager."""
 
 import msgspec
 

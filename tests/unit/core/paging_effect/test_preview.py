@@ -1,4 +1,4 @@
-"""How a previewed request ends."""
+"""The exception that stops a previewed request before it saves anything."""
 
 from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.paging_effect.preview import PreviewInterrupt

@@ -1,4 +1,4 @@
-"""The message that Canopsis sends to the fallback by itself."""
+"""The summary message that goes to the fallback recipients."""
 
 from canopsis.core.notifications.messages.fallback_summary import build_summary_alert
 from canopsis.core.notifications.rule import DEFAULT_RULE
