@@ -318,7 +318,7 @@ def test_a_shortage_of_disk_space_degrades_the_site_and_says_what_is_not_stored(
         (SpoolBacklog("h1", error="Permission denied"), "degraded", "Permission denied"),
     ],
 )
-def test_a_spool_problem_takes_the_site_down_only_if_a_post_has_waited_for_over_a_minute(spool, severity, text):
+def test_the_site_is_reported_down_only_if_a_spooled_post_has_waited_for_over_a_minute(spool, severity, text):
     [problem] = health.problems(replace(GOOD, spool=spool))
     assert (problem.severity, problem.where) == (severity, "the web server's spool on h1")
     assert text in problem.what

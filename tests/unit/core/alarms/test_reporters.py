@@ -13,7 +13,7 @@ def report(state, at, *, start, source="am1", key="disk", **fields):
     return check(state, at, f"{source}-{key}-{at}", alert_starts=None if start is None else NOW + start, **fields)
 
 
-def test_a_delayed_failure_with_an_earlier_start_changes_nothing():
+def test_a_late_failure_event_with_an_older_start_time_does_not_change_the_alert():
     alarm = alarm_after(report(2, 0, start=-10, output="99% full"), report(1, 5, start=-600, output="85% full"))
     assert (alarm.state, alarm.output) == (2, "99% full")
 
@@ -35,7 +35,7 @@ def test_an_alert_without_a_start_is_ended_by_another_member_of_the_cluster():
 
 
 @pytest.mark.parametrize(("delay", "state"), [(299, 0), (300, 2)])
-def test_a_failure_with_the_start_of_its_own_recovery_reopens_the_alert_only_after_five_minutes(delay, state):
+def test_a_failure_that_repeats_the_start_time_of_an_ended_alert_reopens_it_only_after_five_minutes(delay, state):
     recovered = (report(2, 0, start=-10), report(0, 5, start=-10))
     assert alarm_after(*recovered, report(2, 5 + delay, start=-10)).state == state
 
@@ -47,7 +47,7 @@ def test_an_alert_begins_again_only_more_than_a_minute_after_its_latest_start(st
     assert (alarm.ack is None) is is_new
 
 
-def test_a_repeat_from_a_slow_clock_stays_acknowledged_although_its_times_were_corrected_by_more():
+def test_a_repeat_stays_acknowledged_when_the_correction_for_a_slow_clock_grows():
     # By the source's clock, both checks say that the alert began at -610.
     first = report(2, 0, start=-10, sent_timestamp=NOW - 600)
     repeat = report(2, 200, start=90, sent_timestamp=NOW - 500)

@@ -36,13 +36,13 @@ def list_failures(document, configuration, *components):
         pytest.param(TEST | {"not_paged": [{"after": "10m", "within": "5m"}]}, "not_paged[0].within", id="no time"),
     ],
 )
-def test_a_test_that_could_check_nothing_is_rejected(configuration, document, field):
+def test_a_configuration_test_that_could_check_nothing_is_rejected(configuration, document, field):
     with pytest.raises(InputError) as error:
         parse_test(document, configuration)
     assert error.value.field == field
 
 
-def test_a_page_of_a_rule_does_not_count_as_one_to_the_fallback(configuration):
+def test_a_page_sent_by_a_rule_does_not_count_as_a_fallback_page(configuration):
     document = TEST | {"paged": [{"to": "Ann", "fallback": True}]}
     assert list_failures(document, configuration, "web") == ["Expected a fallback page to Ann, but there is none."]
 

@@ -35,5 +35,5 @@ def test_a_watchdog_that_was_sent_early_with_its_group_does_not_shorten_the_inte
 
 
 @pytest.mark.parametrize(("ends_at", "timeout"), [(1240.0, 240), (990.0, 900)], ids=["future", "past"])
-def test_an_announced_end_outranks_the_measured_interval_unless_it_has_passed(ends_at, timeout):
+def test_a_future_end_time_of_the_watchdog_takes_precedence_over_the_measured_interval(ends_at, timeout):
     assert WatchdogRepeats(1000.0, intervals=(300.0,)).compute_timeout(ends_at, 1000.0) == timeout

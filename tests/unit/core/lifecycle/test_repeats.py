@@ -27,7 +27,7 @@ def test_only_the_repeats_of_a_silenced_alert_are_all_written(silence, needs_wri
     assert (repeats.find(firing(120), NOW + 120) is None) is needs_write
 
 
-def test_unwritten_repeats_extend_the_alerts_that_still_fire_and_do_not_revive_the_others():
+def test_repeats_held_in_memory_extend_firing_alerts_and_do_not_reopen_ended_ones():
     both = alarm_after(firing(0, "disk"), firing(0, "load"))
     repeats = find_logged_repeats([firing(60, "disk"), firing(60, "load")], both, NOW + 60)
     one_left = alarm_after(check(0, 70, "ok", alert_fingerprint="disk"), alarm=both)

@@ -36,7 +36,7 @@ def test_an_edit_splits_a_shift_only_if_it_changes_who_is_on_call():
 
 
 @pytest.mark.parametrize(("contact", "is_included"), [("ann", True), ("bob", True), ("cy", False)])
-def test_a_record_includes_present_and_former_members(contact, is_included):
+def test_the_shift_record_of_a_rota_includes_present_and_former_members(contact, is_included):
     assert RotaRecord([version(0, 1), version(1, members=["bob"])]).includes(contact) is is_included
 
 

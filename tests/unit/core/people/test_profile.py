@@ -52,7 +52,7 @@ def test_a_removed_or_invalid_value_of_a_login_leaves_the_contact_as_it_is(login
 @pytest.mark.parametrize(
     ("name", "is_main", "expected"), [("Ann", True, "Ann Roy"), ("Ann Lee", False, "Ann Roy"), ("Ann", False, "Ann")]
 )
-def test_a_new_name_reaches_all_contacts_but_a_further_one_with_its_own_name(name, is_main, expected):
+def test_renaming_a_login_renames_its_contacts_except_a_secondary_one_with_its_own_name(name, is_main, expected):
     assert follow_login(contact(OLD, name=name), LOGIN, Profile("Ann Roy", OLD), is_main=is_main).name == expected
 
 
@@ -64,5 +64,5 @@ def test_a_new_name_reaches_all_contacts_but_a_further_one_with_its_own_name(nam
         pytest.param(contact(PAGER, name=""), LOGIN, id="name and address removed"),
     ],
 )
-def test_a_login_takes_over_only_what_replaces_its_own_values_in_the_contact(edited, login):
+def test_editing_a_contact_changes_the_login_only_where_a_shared_value_is_replaced(edited, login):
     assert follow_contact(LOGIN, contact(OLD, PAGER), edited) == login

@@ -142,7 +142,7 @@ def test_a_caller_with_a_scope_does_not_learn_the_names_of_other_items(struct, d
         pytest.param(True, {"enabled": False}, False, id="enabled"),
     ],
 )
-def test_a_missing_recipient_is_rejected_only_when_it_comes_into_force(enabled, stored, is_accepted):
+def test_a_rule_with_a_missing_recipient_can_be_edited_or_saved_disabled_but_not_enabled(enabled, stored, is_accepted):
     rule = {"pattern": {}, "to": ["rota:deleted"]}
     error = error_of(checker().check, NotificationRule, rule | {"enabled": enabled}, stored and rule | stored)
     assert (error is None) == is_accepted

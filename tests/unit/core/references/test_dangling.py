@@ -19,7 +19,7 @@ def dangling(**fields):
         ("report-schedule", "report schedule"),
     ],
 )
-def test_an_item_is_named_unless_only_administrators_may_see_it(kind, where):
+def test_the_status_names_an_item_with_a_dangling_reference_unless_only_admins_may_see_it(kind, where):
     assert dangling(kind=kind, item_name="Night").where == where
 
 

@@ -29,11 +29,11 @@ def list_caveats(draft, *stored_items):
         pytest.param(TABLE, [], {}, id="table without filters"),
     ],
 )
-def test_a_change_is_reported_if_stored_events_have_passed_its_old_version(item, stored_items, expected):
+def test_a_replay_warns_if_stored_events_were_filtered_by_the_old_version_of_an_item(item, stored_items, expected):
     assert list_caveats(build_draft(item), *stored_items) == expected
 
 
-def test_a_deleted_filter_is_reported_but_a_deleted_rule_is_not():
+def test_a_replay_warns_about_a_deleted_filter_but_not_about_a_deleted_rule():
     draft = ConfigDraft(items={("event-filter", "lab"): None, ("notification-rule", "critical"): None})
     assert list_caveats(draft, FILTER, RULE) == {"filtered": ["event-filter lab"]}
 
@@ -54,6 +54,6 @@ def test_the_items_that_are_not_replayed_share_one_caveat():
         pytest.param(LATER_WINDOW | {"rrule": "FREQ=WEEKLY"}, False, id="weekly window, which is backdated"),
     ],
 )
-def test_an_item_that_begins_after_the_start_of_the_replay_is_reported(item, starts_later):
+def test_a_replay_warns_about_a_draft_item_that_starts_after_the_first_replayed_moment(item, starts_later):
     expected = {"starts_later": [f"{item['kind']} {item['id']}"]} if starts_later else {}
     assert list_caveats(build_draft(item)) == expected

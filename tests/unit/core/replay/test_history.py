@@ -25,7 +25,7 @@ def test_a_logged_alarm_is_opened_by_its_own_event_and_is_not_rebuilt():
     assert history == [logged[0]._replace(opens=alarm), *logged[1:]]
 
 
-def test_logged_events_are_skipped_while_their_entity_has_a_rebuilt_alarm():
+def test_an_alarm_rebuilt_from_its_timeline_is_not_also_replayed_from_the_event_log():
     logged = [build_check(50), build_check(60, component="db"), build_check(100, state=0), build_check(500)]
     history = merge_history([StoredAlarm(build_alarm(opened=-900, seconds=1000))], logged, START)
     assert [(past.at - START, past.event.component, past.event.state) for past in history] == [

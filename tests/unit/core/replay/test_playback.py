@@ -78,7 +78,7 @@ def test_reminders_end_with_their_alarm_and_the_next_alarm_is_paged_again():
     assert list_pages(playback.alarms["second"]) == [(5 * HOUR + 30, "ann")]
 
 
-def test_an_alarm_that_outlasts_a_similar_one_does_not_count_as_failing_alone():
+def test_an_alarm_grouped_under_a_similar_one_stays_grouped_in_a_replay_after_that_one_ends():
     similar = {"kind": "grouping-rule", "id": "same", "by": "field", "same": ["resource"], "pattern": {"state": 2}}
     alarms = [build_alarm("web/disk", seconds=600), build_alarm("db/disk", opened=5)]
     follower = play(configure(RULE, similar), alarms).alarms["db/disk"]

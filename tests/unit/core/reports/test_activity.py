@@ -98,7 +98,9 @@ def test_a_digest_counts_as_one_page_for_each_alert_name_in_it():
         pytest.param("UTC", {}, "business_hours", id="UTC"),
     ],
 )
-def test_a_person_without_a_zone_has_that_of_the_reports_or_else_of_the_rotas(report_zone, rota_zones, expected):
+def test_the_time_zone_of_a_person_falls_back_to_the_report_settings_and_then_to_the_rotas(
+    report_zone, rota_zones, expected
+):
     # 02:00 in Tokyo is 19:00 in Paris, and 17:00 in UTC.
     page = Page(at("02:00"), "sms", "bob", [{"entity_id": "component:db"}])
     rotas = [Rota(id=member, members=[member], timezone=zone) for member, zone in rota_zones.items()]

@@ -102,7 +102,7 @@ def test_a_repair_is_a_successful_automatic_run_whose_alarm_cleared_unacknowledg
     assert [counts.get(name, 0) for name in ("automatic_runs", "repairs", "pages_saved")] == expected
 
 
-def test_alarms_and_those_that_healed_untouched_are_counted_by_alert_name():
+def test_all_alarms_and_self_resolved_alarms_are_counted_by_alert_name():
     sums = summed(alarm(alert_names=["Disk"]), alarm(state=2, alert_names=["Disk", "Load"]))[EVERYTHING]
     assert (sums.alarms_by_name, sums.healed_by_name) == ({"Disk": 2, "Load": 1}, {"Disk": 1})
 

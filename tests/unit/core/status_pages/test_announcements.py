@@ -87,12 +87,12 @@ def announcement_of_incident(incident):
 
 
 @pytest.mark.parametrize(("later_incident", "is_overtaken"), [("outage", True), ("other", False)])
-def test_an_update_is_overtaken_only_by_a_later_one_of_the_same_incident(later_incident, is_overtaken):
+def test_an_incident_update_is_obsolete_only_after_a_later_update_of_the_same_incident(later_incident, is_overtaken):
     queued = [announcement_of_incident(later_incident)]
     assert announcement_of_incident("outage").is_overtaken(queued, now=2 * DAY) is is_overtaken
 
 
-def test_planned_work_is_overtaken_once_it_has_ended_or_is_cancelled():
+def test_an_announcement_of_planned_work_is_obsolete_once_the_work_has_ended_or_is_cancelled():
     planned = announce_change(WorkChange("work_planned", work(2)), "p", now=0)
     cancelled = announce_change(WorkChange("work_cancelled", work(2)), "p", now=60)
     assert not planned.is_overtaken([announcement_of_incident("outage")], now=2.5 * DAY)

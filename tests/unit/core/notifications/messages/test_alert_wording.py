@@ -174,7 +174,7 @@ def test_a_service_that_is_named_after_its_output_is_not_said_twice(text):
     assert render(change).subject == f"CRITICAL db1: {text}"
 
 
-def test_a_long_place_loses_its_last_labels_before_its_host_or_cluster():
+def test_a_long_location_is_shortened_by_its_last_labels_before_its_host_or_cluster():
     labels = {"alertname": "Lag", "instance": "mq1", "cluster": "prod", "queue": "orders", "vhost": "shop-" * 9}
     assert render(report(labels, {"summary": "Too slow."})).subject == "CRITICAL mq1 orders in prod: Too slow. [Lag]"
 

@@ -36,7 +36,7 @@ def test_a_shadow_is_paged_with_the_first_on_call_but_does_not_count_as_reaching
     ("address", "reason"),
     [("rota:ops/2", Verdict("inactive", "contact:b")), ("rota:ops/3", Verdict("gap", "rota:ops/3"))],
 )
-def test_a_disabled_member_explains_an_empty_place_only_if_it_was_theirs(address, reason):
+def test_a_gap_in_a_rota_is_blamed_on_a_disabled_member_only_if_it_is_their_turn(address, reason):
     assert resolve(address, inactive={"b"}).missing == [reason]
 
 
