@@ -11,7 +11,10 @@ from canopsis.store import entities
 @pytest.fixture
 def dead_poller(site):
     entity = {"_id": "connector:icinga/lyon", "type": "connector", "name": "lyon", "created": 1.0}
-    site.db[entities.COLLECTION].insert_one(entity | {"silent_since": time.time() - 600})
+    # An edited silence rule makes the engine check all sources again, so this one must really be overdue.
+    last_event_at = time.time() - 600
+    overdue = {"watchdog_timeout": 180, "heard": last_event_at, "silent_since": last_event_at}
+    site.db[entities.COLLECTION].insert_one(entity | overdue)
     yield
     site.db[entities.COLLECTION].delete_one({"_id": entity["_id"]})
 
