@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Protocol
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.notifications.paging.decision import Decision, decide
+from canopsis.core.notifications.paging.escalation import MIN_DELIVERY_WAIT
 from canopsis.core.notifications.paging.group import Holds, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
@@ -223,14 +224,15 @@ class Pager:
 
     def _collect(self, alarm_ids: set[str], decision: Decision, result: Round) -> None:
         group = decision.group
+        marks = self._find_marks_to_keep(alarm_ids, decision) | decision.marks
         self.tracker.replace_timers(alarm_ids, group)
         for message in decision.messages:
             self._logged.add(message.entry.history)
             self.tracker.link(message.entry)
         result.messages += decision.messages
         result.withdrawn |= decision.withdrawn
-        for alarm_id in (self._marks.keys() & alarm_ids) | decision.marks.keys():
-            old, new = self._marks.pop(alarm_id, None), decision.marks.get(alarm_id)
+        for alarm_id in (self._marks.keys() & alarm_ids) | marks.keys():
+            old, new = self._marks.pop(alarm_id, None), marks.get(alarm_id)
             is_same = (
                 old is not None
                 and new is not None
@@ -250,6 +252,18 @@ class Pager:
                 result.saved_by_repair.add(member.alarm.id)
         if not decision.messages:
             result.released += self._forget_finished(alarm_ids, decision)
+
+    def _find_marks_to_keep(self, alarm_ids: set[str], decision: Decision) -> dict[str, UnnotifiedMark]:
+        """Return the stored marks of the alarms that still wait for a delivery just after the sender has started.
+
+        Overdue pages get a little more time after a start, but they have still reached nobody.
+        """
+        group = decision.group
+        if self._marks.keys().isdisjoint(alarm_ids) or group.has_passed(group.holds.sending_since + MIN_DELIVERY_WAIT):
+            return {}
+        waiting = (problem.member for problem in decision.problems if problem.state == "waiting")
+        alarms = (alarm for member in waiting if member.phase.is_failing for alarm in member.alarms)
+        return {alarm.id: self._marks[alarm.id] for alarm in alarms if alarm.id in self._marks}
 
     def _forget_finished(self, alarm_ids: set[str], decision: Decision) -> list[str]:
         """Drop the resolved alarms that have got all their messages. Return the log entries that are not needed now."""

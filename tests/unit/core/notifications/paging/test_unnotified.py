@@ -29,6 +29,33 @@ def test_slow_deliveries_in_a_row_do_not_postpone_the_mark():
     assert (site.fail(), site.marks) == ([], {})
 
 
+def restart_sender_with_a_stuck_page():
+    site = Site(rule(after=0), rotas={})
+    site.fail("pager", result="pending")
+    site.check()
+    site.wait(300)
+    mark = site.alarm.unnotified
+    assert mark.reason == "delayed"
+    with site.sender_down():
+        site.wait(30)
+    return site, mark
+
+
+def test_a_restart_of_the_sender_keeps_the_mark_of_an_undelivered_page():
+    site, mark = restart_sender_with_a_stuck_page()
+    for _ in range(30):
+        site.wait(1)
+        assert site.alarm.unnotified == mark
+
+
+@pytest.mark.parametrize("respond", [Site.fail, lambda site: site.act("ack")], ids=["delivery", "acknowledgement"])
+def test_the_mark_ends_at_once_after_a_restart_of_the_sender(respond):
+    site, _ = restart_sender_with_a_stuck_page()
+    site.wait(1)
+    respond(site)
+    assert site.marks == {}
+
+
 def test_a_failed_destination_is_tried_again_while_nobody_is_reached():
     site = Site(rule(after=0), rotas={})
     site.fail("pager")
