@@ -176,10 +176,10 @@ class Rota(ConfigObject, kw_only=True):
 
 
 def _layer_in_zone(layer: object, index: int, rota_zone: str) -> object:
-    if not isinstance(layer, dict) or not isinstance(zone := layer.get("timezone") or rota_zone, str):
+    if not isinstance(layer, dict):
         return layer
     try:
-        return with_zone_offsets(layer, zone, recurs=True)
+        return with_zone_offsets(layer, str(layer.get("timezone") or rota_zone), recurs=True)
     except InputError as error:
         raise error.at(f"layers[{index}].{error.field}") from None
 

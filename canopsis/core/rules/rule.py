@@ -174,9 +174,9 @@ def parse[D: ConfigObject](struct: type[D], document: object, where: str = "") -
 
 
 def _in_zone(struct: type[ConfigObject], document: object) -> object:
-    if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone", struct.default_zone), str):
+    if not isinstance(document, Mapping) or (zone := document.get("timezone", struct.default_zone)) is None:
         return document
-    return struct.in_zone(document, zone)
+    return struct.in_zone(document, str(zone))
 
 
 def with_zone_offsets(period: Mapping[str, Any], zone: str, *, recurs: bool) -> dict[str, Any]:

@@ -274,3 +274,16 @@ def test_old_overrides_do_not_pile_up():
 def test_local_times_of_a_rota_without_a_zone_are_in_utc():
     ops = parse(Rota, {"id": "ops", "members": ["a"], "start": "2026-03-23T09:00", "overrides": [stand_in("b")]})
     assert (ops.start.timestamp(), ops.overrides[0].stop.timestamp()) == (at("2026-03-23T09Z"), at("2026-03-25T09Z"))
+
+
+@pytest.mark.parametrize(
+    ("fields", "field"),
+    [
+        ({"timezone": 2}, "timezone"),
+        ({"layers": [{"members": ["b"], "start": "2026-03-23T09:00", "timezone": 2}]}, "layers[0].timezone"),
+    ],
+)
+def test_a_time_zone_that_is_not_text_is_blamed_instead_of_the_local_time(fields, field):
+    with pytest.raises(InputError) as caught:
+        parse(Rota, {"id": "ops", "members": ["a"], "start": "2026-03-23T09:00"} | fields)
+    assert caught.value.field == field
