@@ -7,11 +7,22 @@ from typing import Any
 from urllib.parse import quote
 
 from canopsis.cli.arguments import count_argument
-from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    add_encoding_option,
+    command,
+    file_decoder,
+    parser,
+    print_error,
+    print_line,
+    show_json,
+    table,
+)
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
-from canopsis.errors import SiteError, truncate
+from canopsis.errors import InputError, SiteError, truncate
 
 EXAMPLES = """
 canopsis dead-letters list --engine cleaner_events --limit 5
@@ -48,12 +59,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     replay = verbs.add_parser("replay", help="publish the original bytes again")
     replay.add_argument("ids", nargs="*", metavar="ID")
     replay.add_argument("--all", action="store_true", help="replay all that were neither replayed nor discarded")
-    replay.add_argument(
-        "--body",
-        type=argparse.FileType(encoding="utf-8"),
-        metavar="FILE",
-        help="publish this file instead of the original bytes",
-    )
+    replay.add_argument("--body", metavar="FILE", help="publish this file instead of the original bytes")
+    add_encoding_option(replay)
     discard = verbs.add_parser("discard", help="mark as done without replaying")
     discard.add_argument("ids", nargs="+", metavar="ID")
     discard.add_argument("--comment", default="", help="the reason")
@@ -63,7 +70,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     args = parse.parse_args(argv)
     if args.verb == "replay" and bool(args.ids) == args.all:
         parse.error("give one ID or more, or --all")
-    if args.verb == "replay" and args.body and len(args.ids) != 1:
+    if args.verb == "replay" and args.body is not None and len(args.ids) != 1:
         parse.error("--body replaces a single dead letter: give one ID")
     return args
 
@@ -95,7 +102,10 @@ def _show(api: Api, args: argparse.Namespace) -> int:
 
 
 def _replay(api: Api, args: argparse.Namespace) -> int:
-    body = {"body": args.body.read()} if args.body else None
+    try:
+        body = None if args.body is None else {"body": "".join(file_decoder(args).read_lines(args.body))}
+    except OSError as error:
+        raise InputError.unreadable("--body", args.body, "a readable file", error) from error
     wanted = _pending_ids(api) if args.all else args.ids
     return _report(args, {letter_id: _post(api, letter_id, "replay", body) for letter_id in wanted}, "replayed")
 

@@ -2,13 +2,14 @@
 
 import argparse
 import json
+import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 from urllib.parse import quote
 
 from canopsis.cli.arguments import count_argument
@@ -104,7 +105,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _with_import_options(verb: argparse.ArgumentParser) -> argparse.ArgumentParser:
-    verb.add_argument("file", type=argparse.FileType("rb"), metavar="FILE", help="a file, or - for standard input")
+    verb.add_argument("file", metavar="FILE", help="a file, or - for standard input")
     add_encoding_option(verb)
     verb.add_argument("--dry-run", action="store_true", help="only show what would change")
     verb.add_argument("--origin", metavar="NAME", help="a name for the source of the file, such as cmdb")
@@ -249,14 +250,21 @@ def _comment(api: Api, args: argparse.Namespace) -> int:
     return DONE
 
 
+def _open_file(name: str) -> BinaryIO:
+    try:
+        return sys.stdin.buffer if name == "-" else Path(name).open("rb")
+    except OSError as error:
+        raise InputError.unreadable("FILE", name, "a readable file", error) from error
+
+
 def _import(api: Api, args: argparse.Namespace) -> int:
     flags = {name: "true" for name in ("whole", "dry_run", "skip_bad_rows") if getattr(args, name)}
     terms = {"origin": args.origin, "host_column": args.host_column, "encoding": args.encoding or None} | flags
     skipped_count = 0
     counts: Counter[str] = Counter()
     outcomes: list[Found] = []
-    with args.file:
-        for report in entity_imports.reports(api, args.file, terms):
+    with _open_file(args.file) as file:
+        for report in entity_imports.reports(api, file, terms):
             counts.update(report["counts"])
             for warning in report["warnings"]:
                 print_progress(f"warning: {warning}")

@@ -429,6 +429,12 @@ def test_the_command_repeats_a_batch_when_the_site_is_busy(api, run, monkeypatch
     assert (run("import", tmp_path / "hosts.csv")[0], failures, len(stored(api))) == (0, [], 3)
 
 
+def test_the_command_names_a_file_that_it_cannot_read(run):
+    code, output = run("import", "/nowhere.csv")
+    assert code == 2
+    assert "'/nowhere.csv' cannot be read (No such file or directory)" in output
+
+
 def test_the_command_imports_a_large_file_in_parts_and_batches(api, run, monkeypatch, tmp_path):
     monkeypatch.setattr(imports, "BATCH", 2)
     monkeypatch.setattr(entity_imports, "PART_BYTES", 16)

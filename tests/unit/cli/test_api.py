@@ -380,12 +380,17 @@ class TestDeadLetters:
         assert dead_letters.main(["replay", "--all", "--json"]) == 0
         assert json.loads(capsys.readouterr().out) == [{"id": f"l{number}", "error": ""} for number in range(5)]
 
-    def test_replay_sends_a_replacement_body_from_a_file(self, api, tmp_path):
-        repaired = tmp_path / "mended.json"
-        repaired.write_text('{"component": "é"}')
+    @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "windows-1252"])
+    def test_replay_sends_a_replacement_body_from_a_file(self, api, tmp_path, encoding):
+        repaired = tmp_path / "repaired.json"
+        repaired.write_text('{"component": "é"}', encoding)
         api.answer([])
         assert dead_letters.main(["replay", "l1", "--body", str(repaired)]) == 0
         assert json.loads(api.asked[0].body or b"") == {"body": '{"component": "é"}'}
+
+    def test_replay_with_a_missing_file_sends_nothing(self, api, capsys):
+        assert (dead_letters.main(["replay", "l1", "--body", "/nowhere"]), api.asked) == (2, [])
+        assert "--body: '/nowhere' cannot be read (No such file or directory)" in capsys.readouterr().err
 
     def test_discard_posts_each_dead_letter_with_the_comment(self, api, capsys):
         api.answer([])
