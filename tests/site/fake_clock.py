@@ -9,18 +9,21 @@ from pathlib import Path
 DAY = 86_400
 
 
-def install_library(folder: Path) -> Path:
-    """Install libfaketime in ``folder``, and return its file. With Debian 12's, Python cannot sleep or wait."""
+def install_libraries(folder: Path) -> list[Path]:
+    """Install libfaketime and our fix for timed waits in ``folder``, and return their files."""
+    # With Debian 12's libfaketime, Python cannot sleep.
     install = ["install", "--quiet", "--no-deps", "--target", str(folder), "libfaketime==3.0.1"]
     subprocess.run([sys.executable, "-m", "pip", *install], check=True, timeout=300)
-    return next(folder.rglob("libfaketime.so.1"))
+    source, waits = Path(__file__).with_name("fake_clock_waits.c"), folder / "fake_clock_waits.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", str(waits), str(source)], check=True, timeout=60)
+    return [next(folder.rglob("libfaketime.so.1")), waits]
 
 
 @dataclass
 class FakeClock:
     """A clock that is ``days`` ahead, for the processes that run with ``environment()``. They read it from ``file``."""
 
-    library: Path
+    libraries: list[Path]
     file: Path
     days: int = 0
 
@@ -40,7 +43,7 @@ class FakeClock:
 
     def environment(self) -> dict[str, str]:
         return {
-            "LD_PRELOAD": str(self.library),
+            "LD_PRELOAD": ":".join(map(str, self.libraries)),
             "FAKETIME_TIMESTAMP_FILE": str(self.file),
             "FAKETIME_CACHE_DURATION": "1",
             # As when a real clock is set, timeouts keep their length.

@@ -14,7 +14,7 @@ from cryptography import x509
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 from tests.site.building import CHECKOUT, Builder
-from tests.site.fake_clock import FakeClock, install_library
+from tests.site.fake_clock import FakeClock, install_libraries
 from tests.site.local_site import HOST, LocalSite, eventually, free_ports, run
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1500)]
@@ -40,7 +40,7 @@ with amqp.Connection(f"{host}:{port}", broker.user, broker.password, virtual_hos
 
 @pytest.fixture(scope="module")
 def clock(scratch):
-    return FakeClock(install_library(scratch / "libfaketime"), scratch / "clock")
+    return FakeClock(install_libraries(scratch / "libfaketime"), scratch / "clock")
 
 
 @pytest.fixture(scope="module")
