@@ -10,6 +10,7 @@ from typing import Any as _Any
 
 from canopsis.api.limits import THREADS as _THREADS
 from canopsis.api.server.traffic import SHARED as _TRAFFIC
+from canopsis.base.clock_steps import watch_clock_steps as _watch_clock_steps
 from canopsis.base.malloc_tuning import trim_heap as _trim_heap
 from canopsis.base.malloc_tuning import tune_malloc as _give_back
 
@@ -53,6 +54,7 @@ def post_fork(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn
 
 def post_worker_init(worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
     """Start the application's background threads."""
+    _watch_clock_steps()
     module, _, entry_point = worker.app.app_uri.partition(":")
     if start_threads := getattr(_import_module(module), "start_threads", None):
         start_threads(entry_point, worker.app.wsgi())

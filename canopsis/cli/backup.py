@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 
+from canopsis.base.clock_steps import watch_clock_steps
 from canopsis.cli.common import DONE, command, own_prefix, parser, print_line, show_json, table
 from canopsis.errors import CanopsisError, ConfigError, InputError
 from canopsis.ops.backup import broker, cipher, schedule, site_files, site_passphrase, storage, take
@@ -165,6 +166,7 @@ def _schedule(_args: argparse.Namespace) -> None:
     every = files.backup(prefix).every
     if not every:
         raise ConfigError("etc/backup.conf [backup] every: not set; set engines_backup_every and deploy")
+    watch_clock_steps()
     last_attempt = BackupRecord()  # Also kept in memory, because a full disk prevents saving it.
     while True:
         if left := max(schedule.due_in(prefix, every, time.time()), last_attempt.due_in(every, time.time())):

@@ -5,6 +5,7 @@ import sys
 import threading
 from pathlib import Path
 
+from canopsis.base.clock_steps import watch_clock_steps
 from canopsis.ops.host import keeper
 from canopsis.ops.prefix import Prefix
 
@@ -16,6 +17,7 @@ def main() -> None:
     (path,) = sys.argv[1:]
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     prefix = Prefix(Path(path))
+    watch_clock_steps()
     for job in (keeper.measure, keeper.run_watchdog):
         threading.Thread(target=job, args=(prefix, _LOG.warning, threading.Event()), daemon=True).start()
     keeper.supervise(prefix, _LOG.warning)

@@ -10,6 +10,7 @@ import time
 from collections.abc import Sequence
 
 from canopsis.base import log_format
+from canopsis.base.clock_steps import watch_clock_steps
 from canopsis.cli.audit_trail import operator
 from canopsis.cli.common import DONE, NOT_DONE, command, own_prefix, parser, print_error, print_line
 from canopsis.core.notifications.messages.wording import format_time
@@ -123,5 +124,6 @@ def _run(prefix: Prefix, _args: argparse.Namespace) -> int:
     if others := [watchdog.pid for watchdog in daemon.watchdogs(prefix) if watchdog.pid != os.getpid()]:
         raise SiteError(f"the watchdog is already running (pid {others[0]}); stop it first")
     log_format.write_to(sys.stdout, logging.WARNING)
+    watch_clock_steps()
     program.run(prefix, threading.Event())
     return DONE

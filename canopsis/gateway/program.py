@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 from canopsis.base import message_spool
 from canopsis.base.atomic_files import write_atomically
+from canopsis.base.clock_steps import watch_clock_steps
 from canopsis.base.message_spool import MessageSpool
 from canopsis.client.apiclient import Api
 from canopsis.core.schedules.zones import zone_of
@@ -47,6 +48,7 @@ def run(settings: GatewaySettings, folder: Path, connect: Callable[[], Api]) -> 
     # Every device that sends syslog over TCP keeps a connection open.
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    watch_clock_steps()
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         with (folder / "lock").open("w") as lock:

@@ -10,6 +10,7 @@ import time
 from collections.abc import Mapping
 
 from canopsis.base import gc_tuning, log_format, malloc_tuning
+from canopsis.base.clock_steps import watch_clock_steps
 from canopsis.core.health import MAX_LISTED_ITEMS
 from canopsis.errors import StoreError, bounded
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
@@ -56,6 +57,7 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
     # holds the lock inside ``stop``, and deadlock.
     signal.pthread_sigmask(signal.SIG_BLOCK, _STOPPING)
     threading.Thread(target=_await_signal, args=(stop,), name="signals", daemon=True).start()
+    watch_clock_steps()
     with client.opened(settings.store) as db:
         process = Process(settings, registry, db, stop)
         # Creating the engines has imported their code.
