@@ -96,7 +96,8 @@ def post_load(site, value):
 
 
 def stored_loads(site):
-    return {event["perf_data_array"][0]["value"] for event in site.listed("events", component="web1")}
+    # A search by component scans the whole log, and returns only a part after one second. The entity has an index.
+    return {event["perf_data_array"][0]["value"] for event in site.listed("events", entity_id="component:web1")}
 
 
 def test_every_critical_alert_pages_while_metrics_fill_the_disk_and_the_site_recovers_once_it_has_space(
@@ -104,6 +105,7 @@ def test_every_critical_alert_pages_while_metrics_fill_the_disk_and_the_site_rec
 ):
     pager, mails = recipients
     post_load(site, 1)
+    eventually(lambda: stored_loads(site) == {1}, 60, "a metric is stored before the shortage")
     metrics, hosts = build_metrics(), {f"db{number:03}" for number in range(ALERTS)}
     least_free = FREE_AT_FIRST
     for host in sorted(hosts):
