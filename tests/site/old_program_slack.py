@@ -87,6 +87,8 @@ def fail_ports(program, switch):
         rechecking = {"_id": "applied_config", "recheck.0": {"$exists": True}}
         eventually(lambda: not db.notification_progress.find_one(rechecking), 120, "the rules are applied")
     program.call("POST", "events", [build_check(switch, 2, port) for port in ports])
+    # The entity list is read next, and only these ports inherit an info.
+    program.first(f"entities?search={switch}/{ports[0]}")
 
 
 def find_covered_port(program, switch):
