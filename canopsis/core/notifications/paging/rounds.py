@@ -11,6 +11,8 @@ from itertools import chain
 from math import inf
 from typing import Any, NamedTuple, Protocol
 
+from msgspec import structs
+
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
 from canopsis.core.notifications.paging.decision import Decision, decide
@@ -233,15 +235,13 @@ class Pager:
         result.withdrawn |= decision.withdrawn
         for alarm_id in (self._marks.keys() & alarm_ids) | marks.keys():
             old, new = self._marks.pop(alarm_id, None), marks.get(alarm_id)
-            is_same = (
-                old is not None
-                and new is not None
-                and (old.rule, old.reason, old.via) == (new.rule, new.reason, new.via)
-            )
-            if not is_same:
+            if old is not None and old.since and new is not None:
+                # Nobody has been notified since the first mark, whatever its reason was. A damaged mark has no time.
+                new = structs.replace(new, since=old.since)
+            if new != old:
                 result.marks[alarm_id] = new
             if new is not None:
-                self._marks[alarm_id] = old if old and is_same else new
+                self._marks[alarm_id] = new
         for problem in decision.problems if group.holds.repairs else ():
             member = problem.member
             if (

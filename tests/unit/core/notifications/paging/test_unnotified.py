@@ -1,6 +1,7 @@
 """The fallback, and the mark "nobody notified"."""
 
 import pytest
+from msgspec import structs
 
 from tests.unit.core.notifications.paging.site import (
     ANN,
@@ -54,6 +55,18 @@ def test_the_mark_ends_at_once_after_a_restart_of_the_sender(respond):
     site.wait(1)
     respond(site)
     assert site.marks == {}
+
+
+def test_a_stored_mark_keeps_its_time_when_its_reason_changes():
+    site = Site(rule(after=0), rotas={})
+    site.fail("pager", result="pending")
+    site.check()
+    site.wait(300)
+    with site.sender_down():
+        stored = site.records.alarms[site.alarm.id]
+        stored.unnotified = structs.replace(stored.unnotified, since=MONDAY - HOUR)
+    site.fail("pager")
+    assert (site.alarm.unnotified.reason, site.alarm.unnotified.since) == ("failed", MONDAY - HOUR)
 
 
 def test_a_failed_destination_is_tried_again_while_nobody_is_reached():
