@@ -87,7 +87,7 @@ def fail_ports(program, switch):
         rechecking = {"_id": "applied_config", "recheck.0": {"$exists": True}}
         eventually(lambda: not db.notification_progress.find_one(rechecking), 120, "the rules are applied")
     program.call("POST", "events", [build_check(switch, 2, port) for port in ports])
-    # The entity list is read next, and only these ports inherit an info.
+    # Wait until the ports exist. The test compares the entity list next, and only they have `inherited.infos`.
     program.first(f"entities?search={switch}/{ports[0]}")
 
 

@@ -33,7 +33,7 @@ class Target(NamedTuple):
 
 
 def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str], Sequence[Alert]]) -> list[Target]:
-    """Return the alarms that an acknowledgement or a snooze from a message acts on, its own alarm first.
+    """Return the alarms to acknowledge or snooze when somebody responds to a page. The page's own alarm is first.
 
     ``read_alerts`` returns the firing alerts of an alarm by its id. Only an alarm that is covered in part needs it.
     """

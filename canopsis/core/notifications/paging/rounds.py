@@ -236,7 +236,8 @@ class Pager:
         for alarm_id in (self._marks.keys() & alarm_ids) | marks.keys():
             old, new = self._marks.pop(alarm_id, None), marks.get(alarm_id)
             if old is not None and old.since and new is not None:
-                # Nobody has been notified since the first mark, whatever its reason was. A damaged mark has no time.
+                # Keep the time at which the alarm was first marked, even if the rule or the reason has changed.
+                # A stored mark that could not be decoded has the time 0, and is replaced completely.
                 new = structs.replace(new, since=old.since)
             if new != old:
                 result.marks[alarm_id] = new
@@ -254,9 +255,10 @@ class Pager:
             result.released += self._forget_finished(alarm_ids, decision)
 
     def _find_marks_to_keep(self, alarm_ids: set[str], decision: Decision) -> dict[str, UnnotifiedMark]:
-        """Return the stored marks of the alarms that still wait for a delivery just after the sender has started.
+        """Return the marks "nobody notified" that a restart of the sender must not remove, by alarm id.
 
-        Overdue pages get a little more time after a start, but they have still reached nobody.
+        For ``MIN_DELIVERY_WAIT`` after a restart, a decision treats overdue pages as on their way and returns no mark.
+        Nobody has been reached yet, so an alarm that was already marked stays marked.
         """
         group = decision.group
         if self._marks.keys().isdisjoint(alarm_ids) or group.has_passed(group.holds.sending_since + MIN_DELIVERY_WAIT):

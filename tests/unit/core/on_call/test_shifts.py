@@ -283,7 +283,7 @@ def test_local_times_of_a_rota_without_a_zone_are_in_utc():
         ({"layers": [{"members": ["b"], "start": "2026-03-23T09:00", "timezone": 2}]}, "layers[0].timezone"),
     ],
 )
-def test_a_time_zone_that_is_not_text_is_blamed_instead_of_the_local_time(fields, field):
+def test_the_error_for_a_time_zone_that_is_not_text_names_the_timezone_field(fields, field):
     with pytest.raises(InputError) as caught:
         parse(Rota, {"id": "ops", "members": ["a"], "start": "2026-03-23T09:00"} | fields)
     assert caught.value.field == field

@@ -42,7 +42,7 @@ def restart_sender_with_a_stuck_page():
     return site, mark
 
 
-def test_a_restart_of_the_sender_keeps_the_mark_of_an_undelivered_page():
+def test_an_alarm_with_an_undelivered_page_stays_marked_when_the_sender_restarts():
     site, mark = restart_sender_with_a_stuck_page()
     for _ in range(30):
         site.wait(1)
@@ -50,14 +50,14 @@ def test_a_restart_of_the_sender_keeps_the_mark_of_an_undelivered_page():
 
 
 @pytest.mark.parametrize("respond", [Site.fail, lambda site: site.act("ack")], ids=["delivery", "acknowledgement"])
-def test_the_mark_ends_at_once_after_a_restart_of_the_sender(respond):
+def test_a_delivery_or_acknowledgement_clears_the_mark_even_just_after_a_sender_restart(respond):
     site, _ = restart_sender_with_a_stuck_page()
     site.wait(1)
     respond(site)
     assert site.marks == {}
 
 
-def test_a_stored_mark_keeps_its_time_when_its_reason_changes():
+def test_the_time_since_which_nobody_was_notified_stays_when_the_reason_changes():
     site = Site(rule(after=0), rotas={})
     site.fail("pager", result="pending")
     site.check()
