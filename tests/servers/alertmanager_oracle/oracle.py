@@ -1,5 +1,6 @@
 """Compares what Alertmanager and Canopsis sent to each receiver. It reads only their messages."""
 
+import math
 import re
 import time
 from collections import Counter, defaultdict
@@ -58,6 +59,8 @@ class Comparison:
     episode: Episode | None
     from_alertmanager: list[Message] = field(default_factory=list)
     from_canopsis: list[Message] = field(default_factory=list)
+    reported_until: dict[str, float] = field(default_factory=dict)
+    """When its source stopped reporting each alert, by token."""
 
     def __str__(self):
         about = self.episode and (self.episode.cluster, self.episode.story, self.episode.sender.name)
@@ -84,7 +87,7 @@ class Comparison:
         return [page for page in self.list_first_pages() if notified.isdisjoint(TOKEN.findall(page.text)[:1])]
 
     def find_missed_alerts(self):
-        """Return the alerts that Alertmanager notified, and that no page from Canopsis names or counts."""
+        """Return the alerts that Alertmanager sent while their source reported them, and that no page covers."""
         # A count does not say which alerts it stands for. One that another page names does not need it.
         all_texts = "\n".join(page.text for page in self.pages)
         named_tokens, named_targets = set(TOKEN.findall(all_texts)), set(TARGET.findall(all_texts))
@@ -95,7 +98,11 @@ class Comparison:
             still_firing = [alert for alert in covered if alert.end > page.received]
             covered += _find_covered_alerts(page.text, started, still_firing)
             missed = [alert for alert in missed if alert not in covered]
-        return missed
+        return [alert for alert in missed if self._was_sent_while_reported(alert)]
+
+    def _was_sent_while_reported(self, alert):
+        sent = (message for message in self.from_alertmanager if alert.token in FIRING_TOKEN.findall(message.text))
+        return any(message.received < self.reported_until.get(alert.token, math.inf) for message in sent)
 
 
 def _find_covered_alerts(text, candidates, covered_before):
@@ -130,7 +137,7 @@ def _find_covered_alerts(text, candidates, covered_before):
     ]
 
 
-def compare(episodes, messages):
+def compare(episodes, messages, reported_until):
     """Return a comparison for each receiver and episode with any message."""
     episodes_by_cluster = {episode.cluster: episode for episode in episodes}
     messages_by_topic = defaultdict(lambda: defaultdict(list))
@@ -138,7 +145,9 @@ def compare(episodes, messages):
         for cluster in set(CLUSTER.findall(message.text)) or {""}:
             messages_by_topic[cluster, message.receiver][message.sender].append(message)
     return [
-        Comparison(receiver, episodes_by_cluster.get(cluster), by_sender["alertmanager"], by_sender["canopsis"])
+        Comparison(
+            receiver, episodes_by_cluster.get(cluster), by_sender["alertmanager"], by_sender["canopsis"], reported_until
+        )
         for (cluster, receiver), by_sender in sorted(messages_by_topic.items())
     ]
 

@@ -3,6 +3,7 @@
 import json
 import math
 import time
+from collections import defaultdict
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
@@ -56,6 +57,24 @@ class Exporter(LocalServer):
                     labels = {"instance": "", "job": ""} | alert.labels | replica_labels
                     pairs = ",".join(f'{name}="{value}"' for name, value in labels.items())
                     yield f"problem{{{pairs}}} {int(alert.token.removeprefix('obj').replace('a', ''))}\n"
+
+
+class ReportLog(LocalServer):
+    """Receives the alerts of each replica at a path of its own, as an Alertmanager would."""
+
+    def __init__(self):
+        super().__init__()
+        self._announced_ends = defaultdict(dict)
+
+    def respond(self, path, alerts):
+        for alert in alerts:
+            if token := alert.get("annotations", {}).get("summary"):
+                self._announced_ends[token][path] = datetime.fromisoformat(alert["endsAt"]).timestamp()
+        return 200, b""
+
+    def find_ends(self):
+        """Return until when any replica reported each alert. A silent one counts until the end that it announced."""
+        return {token: max(ends.values()) for token, ends in self._announced_ends.items()}
 
 
 class SlowClock(LocalServer):

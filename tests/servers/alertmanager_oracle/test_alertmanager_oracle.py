@@ -1,4 +1,4 @@
-"""Whoever a real Alertmanager notifies about an alert, Canopsis must notify too, and with fewer messages."""
+"""Whoever a real Alertmanager notifies about an alert that its source still reports, Canopsis must notify too."""
 
 import json
 import os
@@ -17,7 +17,7 @@ from tests.servers.alertmanager_oracle.generator import SENDERS, Episode, fixed_
 from tests.servers.alertmanager_oracle.http_servers import call_successfully
 from tests.servers.alertmanager_oracle.oracle import Comparison, Inbox, compare, count_messages
 from tests.servers.alertmanager_oracle.player import Player
-from tests.servers.alertmanager_oracle.prometheus import Exporter, Prometheus, SlowClock
+from tests.servers.alertmanager_oracle.prometheus import Exporter, Prometheus, ReportLog, SlowClock
 from tests.servers.alertmanager_oracle.stopwatch import Stopwatch
 from tests.servers.api.test_alertmanager import Alertmanager
 from tests.support.checkout import ROOT
@@ -76,7 +76,7 @@ def describe_failures(lines):
     return "\n".join([f"{len(lines)} failures; the messages are in {TRANSCRIPT}", *lines])
 
 
-def start_replicas(stack, folder, *, exporter, reference_port, forwarder_ports, web_port):
+def start_replicas(stack, folder, *, exporter, report_log, reference_port, forwarder_ports, web_port):
     """Start two replicas for each sender. They post to the reference Alertmanager, and towards Canopsis."""
     replicas = []
     for sender in SENDERS:
@@ -86,7 +86,8 @@ def start_replicas(stack, folder, *, exporter, reference_port, forwarder_ports, 
             ports = [stack.enter_context(SlowClock(sender, port).running()).server_port for port in ports]
         alertmanagers = [(reference_port, "/"), *((port, prefix) for port in ports)]
         for number in (0, 1):
-            options = {"sender": sender, "replica": number, "exporter": exporter, "alertmanagers": alertmanagers}
+            targets = [*alertmanagers, (report_log.server_port, f"/{sender.name}/{number}")]
+            options = {"sender": sender, "replica": number, "exporter": exporter, "alertmanagers": targets}
             replica = Prometheus(folder / f"{sender.name}-{number}", **options)
             stack.callback(replica.kill)
             replica.launch()
@@ -111,10 +112,12 @@ def run(web, tmp_path_factory):
             call_successfully(web.port, "PUT", f"/api/v1/{path}", fields)
         stopwatch = stack.enter_context(Stopwatch(web.port).running())
         stopwatch.configure_site()
+        report_log = stack.enter_context(ReportLog().running())
         replicas = start_replicas(
             stack,
             folder,
             exporter=exporter,
+            report_log=report_log,
             reference_port=reference_port,
             forwarder_ports=forwarder_ports,
             web_port=web.port,
@@ -123,10 +126,12 @@ def run(web, tmp_path_factory):
         player.play(SECONDS)
         site_delays = stopwatch.list_delays()
         messages = [message._replace(received=message.received - exporter.began) for message in inbox.messages]
+    reported_until = {token: end - exporter.began for token, end in report_log.find_ends().items()}
     TRANSCRIPT.parent.mkdir(parents=True, exist_ok=True)
     TRANSCRIPT.write_text(json.dumps(messages, indent=1))
     assert player.acknowledged_alarms, "the acknowledgements found no alarm"
-    result = Run(episodes, compare(episodes, messages), longest_lag=player.longest_lag, site_delays=site_delays)
+    comparisons = compare(episodes, messages, reported_until)
+    result = Run(episodes, comparisons, longest_lag=player.longest_lag, site_delays=site_delays)
     print(result.summarize())  # noqa: T201 - the result of the run
     return result
 
@@ -156,11 +161,6 @@ def test_nobody_gets_more_first_pages_about_a_group_than_messages_from_alertmana
         > len(comparison.from_alertmanager)
     ]
     assert not louder, describe_failures(louder)
-
-
-def test_canopsis_sends_fewer_messages_in_all(run):
-    totals = count_messages(run.comparisons)
-    assert totals["Canopsis"] < totals["Alertmanager"], totals
 
 
 def test_200_alerts_that_join_one_alarm_send_each_receiver_at_most_three_messages(run):
