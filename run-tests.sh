@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
-readonly STAGES=(lint types layers unit servers console site molecule)
+readonly STAGES=(lint types layers unit servers console site)
 readonly SERVERS=(mongodb erlang rabbitmq-server) THIRD_PARTY=(alertmanager prometheus slapd ntfy rclone haproxy)
 readonly VENV=$PWD/.venv LOGS=$PWD/log/tests
 export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-tests}
@@ -16,10 +16,11 @@ usage() {
 ./run-tests.sh                    quick: lint, logic, and the main paths through real servers and a browser
 ./run-tests.sh full               what every change must pass
 ./run-tests.sh rest               full, without the quick tests
-./run-tests.sh all                full, plus the long tests of parts that seldom change
 ./run-tests.sh changed [REVISION] the tests closest to what you changed since REVISION (default: HEAD)
-./run-tests.sh [quick|rest|all] STAGE… [PYTEST OPTIONS]    some stages, e.g. `servers -k fence`; full by default
+./run-tests.sh [quick|rest] STAGE… [PYTEST OPTIONS]        some stages, e.g. `servers -k fence`; full by default
 ./run-tests.sh tests/…/test_x.py[::test] [PYTEST OPTIONS]  some tests, including long ones
+./run-tests.sh release [UNIT…] [--minutes N] [--list]      the long tests, Molecule and benchmarks; it resumes
+./run-tests.sh set-up             only install what all of these need, for example to run `molecule` yourself
 
 Stages
   lint      ruff, biome, shellcheck, yamllint, actionlint, ansible-lint, the tasks of all playbooks
@@ -29,9 +30,8 @@ Stages
   servers   each package against a real RabbitMQ and MongoDB
   console   the console in a browser, against a real site; screenshots in log/tests/console
   site      a complete local site, installed by build-install.sh
-  molecule  playbooks against containers: two scenarios in `all`, each one when named (`molecule -k cluster3-tls`)
 
-A run ends with the slowest tests of each stage; log/tests/last.json has the results for the last commit.
+A run ends with the tests that have become too slow; log/tests/last.json has the results for the last commit.
 Add -v to see the name of each test instead of the progress.
 
 Variables
@@ -75,17 +75,15 @@ check_packages() {
     ! wants_beyond_quick site || need ssh-keygen openssh-client
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
     ! { wants_beyond_quick servers || wants_beyond_quick console || wants_beyond_quick site; } || need snmptrap snmp
-    ! { [[ $size == all ]] && wants servers; } || { need npm npm && need /usr/sbin/sshd openssh-server; }
+    [[ $size != release ]] || need /usr/sbin/sshd openssh-server
     ! wants console || need chromium-headless-shell chromium-headless-shell
     # The headless shell cannot show notifications.
     ! wants_beyond_quick console || need chromium chromium
     # Playwright's bundled Node.js needs libatomic, but its package does not declare that.
     ! wants console || /sbin/ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
     ! wants_beyond_quick site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
-    if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
-        need ssh openssh-client
+    if [[ $size == release && ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
         need ip iproute2
-        need chromium-headless-shell chromium-headless-shell
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
     fi
     if ((${#lacking[@]})) && { ((EUID != 0)) || ! command -v apt-get >/dev/null; }; then
@@ -123,7 +121,6 @@ bring_python() {
 bring_servers() {
     local packages=(actionlint biome)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
-    if wants molecule; then packages+=(alertmanager); fi
     if wants_beyond_quick servers || wants_beyond_quick console || wants_beyond_quick site; then
         packages+=("${THIRD_PARTY[@]}")
     fi
@@ -140,7 +137,7 @@ set_up() {
     pids+=($!)
     bring_python &
     pids+=($!)
-    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants site || wants lint || wants molecule; }; then
+    if [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants site || wants lint; }; then
         export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
         bring_servers &
         pids+=($!)
@@ -152,34 +149,8 @@ set_up() {
     return "$status"
 }
 
-main() {
-    if [[ " $* " == *" -h "* || " $* " == *" --help "* ]]; then usage && exit; fi
-    local size='' since='' stages=() paths=() processes=(--numprocesses 3)
-    while (($#)) && [[ $1 != -* ]]; do
-        case $1 in
-            quick | rest | full | all) size=$1 ;;
-            changed)
-                since=HEAD
-                if [[ ${2:-} && $2 != -* ]]; then since=$2 && shift; fi
-                ;;
-            tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") paths+=("$1") processes=() ;;
-            *) stages+=("$1") paths+=("tests/$1") ;;
-        esac
-        ((${#paths[@]} == 0)) || [[ -e ${paths[-1]%%::*} ]] ||
-            cannot "there is no $1. Choose quick, rest, full, all, changed, or a stage: ${STAGES[*]}"
-        shift
-    done
-    if [[ ! $size && $since ]]; then size=full; fi
-    # With a stage, a file or a -k filter and no size, pytest chooses: see tests/support/runner/sizes.py.
-    if [[ ! $size && ${#paths[@]} == 0 && " $* " != *" -k"* ]]; then size=quick; fi
-    local options=()
-    case $size in
-        all) options=(--all) processes=(--numprocesses 4) ;; # the long tests mostly wait, so more of them can run at once
-        ?*) options=(--size "$size") ;;
-    esac
-    [[ " $* " == *" -v"* || " $* " == *" --verbose "* ]] || options+=(--quiet)
-    ((${#stages[@]})) || stages=("${STAGES[@]}")
-    [[ $size == all || " ${paths[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
+# Set up this host for the stages in `stages`, and put the Python environment in the PATH.
+prepare() {
     mkdir -p "$LOGS"
     # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
     unset PYTHONDONTWRITEBYTECODE
@@ -191,6 +162,54 @@ main() {
         git init --quiet
     fi
     export PATH=$VENV/bin:$PATH VIRTUAL_ENV=$VENV
+}
+
+run_release() {
+    local size=release stages=("${STAGES[@]}")
+    # Only a run needs the servers and the system packages.
+    if [[ " $* " == *" --list "* || " $* " == *" --help "* || " $* " == *" -h "* ]]; then size=full stages=(unit); fi
+    prepare
+    exec python -m tests.release "$@"
+}
+
+set_up_everything() {
+    local size=release stages=("${STAGES[@]}")
+    prepare
+    # Ansible starts a process for each task. A shell that writes no bytecode would compile its code each time.
+    python -m compileall -q -j0 "$VENV"/lib/python*/site-packages/{ansible,jinja2,yaml} >/dev/null
+    printf 'Ready. To run molecule or pytest yourself, first run: . .venv/bin/activate\n'
+}
+
+main() {
+    if [[ ${1:-} == release ]]; then run_release "${@:2}"; fi
+    if [[ " $* " == *" -h "* || " $* " == *" --help "* ]]; then usage && exit; fi
+    if [[ $* == set-up ]]; then
+        set_up_everything
+        exit
+    fi
+    local size='' since='' stages=() paths=() processes=(--numprocesses 3)
+    while (($#)) && [[ $1 != -* ]]; do
+        case $1 in
+            quick | rest | full) size=$1 ;;
+            changed)
+                since=HEAD
+                if [[ ${2:-} && $2 != -* ]]; then since=$2 && shift; fi
+                ;;
+            tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") paths+=("$1") processes=() ;;
+            *) stages+=("$1") paths+=("tests/$1") ;;
+        esac
+        ((${#paths[@]} == 0)) || [[ -e ${paths[-1]%%::*} ]] ||
+            cannot "there is no $1. Choose quick, rest, full, release, changed, or a stage: ${STAGES[*]}"
+        shift
+    done
+    if [[ ! $size && $since ]]; then size=full; fi
+    # With a stage, a file or a -k filter and no size, pytest chooses: see tests/support/runner/sizes.py.
+    if [[ ! $size && ${#paths[@]} == 0 && " $* " != *" -k"* ]]; then size=quick; fi
+    local options=()
+    [[ ! $size ]] || options=(--size "$size")
+    [[ " $* " == *" -v"* || " $* " == *" --verbose "* ]] || options+=(--quiet)
+    ((${#stages[@]})) || stages=("${STAGES[@]}")
+    prepare
     if [[ $since ]]; then
         python -m tests.support.runner.changed "$since" >"$LOGS/changed.txt"
         mapfile -t -O "${#paths[@]}" paths <"$LOGS/changed.txt"

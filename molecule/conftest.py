@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Generator
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,8 @@ import testinfra
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "shared/testing"))
 from site_hosts import Place  # noqa: E402  the library is no package
+
+from tests.support.runner.skips import fail_if_skipped  # noqa: E402  site_hosts adds the checkout to the path
 
 
 @cache
@@ -87,6 +90,11 @@ def secrets() -> dict[str, Any]:
 def secret(secrets: dict[str, Any]) -> str:
     """Return the password of the databases' administrator."""
     return str(secrets["mongodb_admin_password"])
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    return fail_if_skipped((yield))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

@@ -14,20 +14,20 @@ pytest_plugins = ["tests.support.server_pool"]
 # No deadline, because the machine may be busy. The examples are always the same, so a failure can be repeated.
 _COMMON = {"deadline": None, "database": None, "suppress_health_check": [HealthCheck.too_slow]}
 settings.register_profile("short", max_examples=25, stateful_step_count=30, derandomize=True, **_COMMON)
-settings.register_profile("all", max_examples=200, stateful_step_count=50, derandomize=True, **_COMMON)
+settings.register_profile("release", max_examples=200, stateful_step_count=50, derandomize=True, **_COMMON)
 
 
 def pytest_addoption(parser):
-    parser.addoption("--size", choices=("quick", "rest", "full"), help="which tests to run; rest is full without quick")
-    parser.addoption("--all", action="store_true", help="also run the long tests, and more examples of property tests")
+    help_text = "which tests to run; rest is full without quick, and release has the long ones"
+    parser.addoption("--size", choices=("quick", "rest", "full", "release"), help=help_text)
 
 
 def pytest_configure(config):
     # Collecting the tests allocates many objects, and hardly any garbage.
     gc.set_threshold(20_000)
-    settings.load_profile("all" if config.option.all else "short")
+    settings.load_profile("release" if config.option.size == "release" else "short")
     config.pluginmanager.register(SizeSelection(config))
-    config.pluginmanager.register(Groups(config))
+    config.pluginmanager.register(Groups())
     is_controller = not hasattr(config, "workerinput")
     if is_controller:
         config.pluginmanager.register(Results(config))

@@ -6,6 +6,7 @@ CANOPSIS_TEST_ENGINE (podman or docker), CANOPSIS_TEST_IMAGE, CANOPSIS_TEST_CACH
 
 from __future__ import annotations
 
+import fcntl
 import hashlib
 import os
 import shutil
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -73,6 +75,15 @@ def works(command: Sequence[str]) -> bool:
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
+@contextmanager
+def locked(name: str) -> Iterator[None]:
+    """Keep scenarios that run side by side from building the same thing in the cache."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with (CACHE / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
 def find_engine() -> str:
     """Return podman or docker. Raises UnableError when neither is installed."""
     names = [os.environ["CANOPSIS_TEST_ENGINE"]] if "CANOPSIS_TEST_ENGINE" in os.environ else ["podman", "docker"]
@@ -82,6 +93,7 @@ def find_engine() -> str:
     raise UnableError(f"no {' or '.join(names)} here: sudo apt-get install --no-install-recommends podman")
 
 
+@locked("image")
 def find_image(engine: str, release: str) -> str:
     """Return the configured image, or the image of ``release``, which is built if it is missing."""
     named = os.environ.get("CANOPSIS_TEST_IMAGE")
@@ -118,11 +130,11 @@ def settle_engine(releases: Iterable[str]) -> tuple[str, dict[str, str]]:
     return engine, images
 
 
+@locked("key")
 def find_key() -> Path:
     """Return the private key that logs in to test hosts, made once."""
     key = CACHE / "key"
     if not key.exists():
-        CACHE.mkdir(parents=True, exist_ok=True)
         run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "canopsis-test", "-f", str(key)])
     return key
 
@@ -159,6 +171,7 @@ def pins(checkout: Path) -> str:
     return hashlib.sha256(b"".join(path.read_bytes() for path in files if path.is_file())).hexdigest()[:12]
 
 
+@locked("bundle")
 def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, packages: Sequence[str] = ()) -> Path:
     """Return the bundle of ``packages``, or the usual ones, for ``release``.
 
@@ -169,7 +182,6 @@ def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, pa
     bundle = Path(given or CACHE / f"bundle-{kind}-{pins(checkout)}.tar")
     if bundle.exists():
         return bundle
-    CACHE.mkdir(parents=True, exist_ok=True)
     for older in CACHE.glob(f"bundle-{kind}-*.tar"):
         older.unlink()
     settings = pip_settings() | {name: value for name, value in os.environ.items() if name.startswith("SSL_")}

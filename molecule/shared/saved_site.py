@@ -5,7 +5,6 @@ restore_site.yml calls it. One site is kept, until the product, the deployment o
 
 from __future__ import annotations
 
-import fcntl
 import json
 import shutil
 import subprocess
@@ -14,11 +13,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import hosts
 
-from tests.molecule.results import digest_inputs
+from tests.release.inputs import find_inputs, hash_inputs
+from tests.release.units import Unit
+from tests.support.checkout import files
 
 FOLDER = hosts.CACHE / "saved-site"
 IMAGE = "localhost/canopsis-saved-site"
 STOP_SECONDS = 120
+SOURCES = ("molecule/shared/hosts.py", "molecule/shared/group_vars/canopsis.yml")
 
 
 class SavedSite:
@@ -30,7 +32,9 @@ class SavedSite:
         self._images = {host: f"{IMAGE}:{host}" for host in releases}
         self._variables = hosts.scenario_folder(scenario) / "inventory/group_vars"
         image_ids = hosts.run([self._engine, "image", "inspect", "--format", "{{.Id}}", *blank_images.values()])
-        self._inputs = json.dumps([digest_inputs(hosts.ROOT), image_ids, inventory], sort_keys=True)
+        deployment = Unit(name="saved site", command=(), sources=SOURCES)
+        product = hash_inputs(deployment, find_inputs(deployment, files()))
+        self._inputs = json.dumps([product, image_ids, inventory], sort_keys=True)
 
     def is_current(self) -> bool:
         record = FOLDER / "inputs.json"
@@ -63,9 +67,7 @@ class SavedSite:
 
 def main(scenario: str) -> None:
     site = SavedSite(scenario)
-    hosts.CACHE.mkdir(parents=True, exist_ok=True)
-    with (hosts.CACHE / "saved-site.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with hosts.locked("saved-site"):
         if not site.is_current():
             site.deploy()
             site.save()

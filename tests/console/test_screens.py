@@ -14,14 +14,19 @@ def visitor(browser, site, session):
 
 
 @pytest.mark.parametrize("name", SCREENS)
-def test_every_screen_passes_the_accessibility_check(visitor, name, request):
-    """In the short run each screen is seen in the first theme and one other, in turn."""
-    first, *others = THEMES
-    themes = THEMES if request.config.option.all else (first, others[SCREENS.index(name) % len(others)])
+@pytest.mark.main_path
+def test_every_screen_loads_without_an_error(visitor, name):
+    visitor.open(f"screen={name}")
+    visitor.await_screen()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", SCREENS)
+def test_every_screen_passes_the_accessibility_check(visitor, name):
     visitor.open(f"screen={name}")
     visitor.await_screen()
     visitor.take_picture(name)
-    assert visitor.accessibility_violations(themes) == []
+    assert visitor.accessibility_violations(THEMES) == []
 
 
 def test_everyday_screens_come_first_and_the_others_share_one_tab(visitor):

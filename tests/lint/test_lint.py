@@ -1,13 +1,14 @@
 """Runs the linters and formatters on the checkout."""
 
+import time
+
 import pytest
 
-from tests.support.checkout import files, run, run_unless_passed_before, shell_files
+from tests.release.results import cache_result
+from tests.release.run import build_result, find_jobs
+from tests.release.units import ROLE_LINT
+from tests.support.checkout import files, run, shell_files
 from tests.support.servers import locate
-
-# Every other file is an input, so a new folder is one by default. requirements/dev.txt pins the linter itself.
-NOT_READ_BY_ANSIBLE_LINT = ("benchmarks/", "canopsis/", "docs/", "tests/")
-ROOT_PAGES = ("README.md", "CONTRIBUTING.md", "SECURITY.md")
 
 
 @pytest.mark.parametrize("arguments", [("check", "."), ("format", "--check", ".")], ids=["check", "format"])
@@ -32,11 +33,13 @@ def test_github_workflows_pass_actionlint():
 
 
 @pytest.mark.full
-def test_roles_and_playbooks_pass_ansible_lint(request):
-    """It also checks the syntax of each playbook. `all` adds the scenarios of molecule/, which take as long again."""
-    command = ("ansible-lint", "--offline", "--profile", "production", "--strict")
-    if request.config.option.all:
-        run(*command)
-    else:
-        inputs = [name for name in files() if not name.startswith(NOT_READ_BY_ANSIBLE_LINT) and name not in ROOT_PAGES]
-        run_unless_passed_before((*command, "site.yml", "playbooks", "roles", "plugins", "inventories"), inputs)
+@pytest.mark.main_path
+def test_roles_and_playbooks_pass_ansible_lint():
+    """It takes minutes, so it runs only if it has not passed on the same files."""
+    [job] = find_jobs([ROLE_LINT])
+    if job.is_current:
+        return
+    began = time.monotonic()
+    run(*ROLE_LINT.command)
+    if result := build_result(job, passed=True, seconds=round(time.monotonic() - began)):
+        cache_result(ROLE_LINT.name, result)

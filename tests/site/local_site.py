@@ -27,6 +27,7 @@ from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.client import Store, opened
 from canopsis.transport.connection import Connection, connect
 from tests.support.checkout import ROOT
+from tests.support.servers import reserve_block
 
 CHECKOUT = ROOT
 HOST = "127.0.0.1"
@@ -106,7 +107,7 @@ class LocalSite:
 
     def keep_logs(self):
         """Copy the site's logs to the log folder of the test run."""
-        kept = CHECKOUT / "log" / "tests" / "site"
+        kept = CHECKOUT / "log" / "tests" / f"site-{self.port}"
         shutil.rmtree(kept, ignore_errors=True)
         shutil.copytree(self.prefix.log, kept, ignore_dangling_symlinks=True)
 
@@ -191,9 +192,7 @@ class LocalSite:
     def kill(self, program: str) -> int:
         """Kill a program and everything it started; return its process id."""
         pid = self.pid(program)
-        for process_id in [pid, *descendants(pid)]:
-            with suppress(ProcessLookupError):
-                os.kill(process_id, signal.SIGKILL)
+        send_signal([pid, *descendants(pid)], signal.SIGKILL)
         return pid
 
     def runs_again(self, program: str, old: int, timeout: float = 120.0):
@@ -257,13 +256,11 @@ def status_of(port: int, path: str) -> int:
 
 def free_ports() -> int:
     """Return the first of ``PORTS`` consecutive free loopback ports."""
-    # Each test process has its own range, because a site that is being built has not bound its ports yet.
-    process = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
-    begin = int(os.environ.get("CANOPSIS_TEST_PORTS", "21600")) + 200 * process
-    for base in range(begin, 32000, PORTS):
-        if all(_free(port) for port in range(base, base + PORTS)):
+    # A site that is being built has not bound its ports yet, so a free port may still be another test's.
+    for base in range(24_000, 32_000, PORTS):
+        if reserve_block(base) and all(_free(port) for port in range(base, base + PORTS)):
             return base
-    raise AssertionError(f"no {PORTS} free ports in a row from {begin} on")
+    raise AssertionError(f"no {PORTS} free ports in a row between 24000 and 32000")
 
 
 def _free(port: int) -> bool:
@@ -274,6 +271,12 @@ def _free(port: int) -> bool:
         except OSError:
             return False
     return True
+
+
+def send_signal(pids, number):
+    for pid in pids:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
 
 
 def descendants(pid: int) -> list[int]:

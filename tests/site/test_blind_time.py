@@ -2,7 +2,6 @@
 
 import json
 import signal
-import threading
 import time
 import uuid
 from contextlib import contextmanager
@@ -12,8 +11,7 @@ from aiosmtpd.controller import Controller
 
 from canopsis.ops.host import daemon
 from canopsis.store.business_services import states
-from tests.site.local_site import HOST, descendants, eventually
-from tests.site.test_watchdog import send_signal
+from tests.site.local_site import HOST, descendants, eventually, send_signal
 from tests.support.inbox import Inbox
 from tests.support.servers import free_port
 from tests.support.sla_seconds import counted_seconds
@@ -54,7 +52,7 @@ def post_check(site, host, *, state, timestamp):
 
 
 def wait_until(moment):
-    threading.Event().wait(moment - time.time())
+    time.sleep(max(0, moment - time.time()))  # noqa: TID251 - the outage follows a timetable
 
 
 @contextmanager

@@ -21,12 +21,10 @@ from tests.site import old_program_incidents, old_program_services, old_program_
 from tests.site.local_site import BUILD_SECONDS, LocalSite, eventually, free_ports, run
 from tests.site.old_program import PASSWORD, Program, check, lost
 from tests.support.checkout import copy_product, extract_release
+from tests.support.releases import COMMITS, RELEASE_1_1, RELEASE_1_2, SCHEMA_1, SCHEMA_6, SCHEMA_10
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-# The first three releases had no version number, so they are named by their database version.
-SCHEMA_1, SCHEMA_6, SCHEMA_10 = "82a1854", "7970308", "5e6e166"
-RELEASE_1_1, RELEASE_1_2 = "4f1d65b1", "474d3fb2"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -204,8 +202,8 @@ def checkouts(scratch):
     # Just after a release, the code is that release's, and an update would have nothing to install.
     with (scratch / "new/canopsis/__init__.py").open("a") as module:
         module.write("# A later build.\n")
-    for release in VARIABLES:
-        extract_release(release, scratch / release)
+    for release, commit in COMMITS.items():
+        extract_release(commit, scratch / release)
     return scratch
 
 

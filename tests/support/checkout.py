@@ -1,16 +1,17 @@
 """Lists the files of the checkout, and runs linters on them."""
 
-import hashlib
 import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
+CACHE = Path(os.environ.get("CANOPSIS_TEST_CACHE") or Path.home() / ".cache/canopsis-tests")
+"""What test runs keep between them, for all clones on this machine."""
+
 _SHEBANG = re.compile(rb"#!.*\b(ba)?sh\b")
 
 
@@ -50,21 +51,3 @@ def run(*command):
     done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if done.returncode:
         pytest.fail(f"{' '.join(command[:4])} ended with {done.returncode}:\n{done.stdout}", pytrace=False)
-
-
-def run_unless_passed_before(command, inputs):
-    """Run a slow tool, or skip the test if the same command has passed on files with the same names and contents."""
-
-    def fingerprint():
-        contents = [(name, hashlib.sha256((ROOT / name).read_bytes()).hexdigest()) for name in inputs]
-        return hashlib.sha256(repr((sys.version, command, contents)).encode()).hexdigest()
-
-    cache = Path(os.environ.get("CANOPSIS_TEST_CACHE") or Path.home() / ".cache/canopsis-tests")
-    marker = cache / "passed" / fingerprint()
-    if marker.exists():
-        pytest.skip(f"{command[0]} has passed on these same files. `./run-tests.sh all lint` runs it anyway")
-    run(*command)
-    was_edited_meanwhile = fingerprint() != marker.name
-    if not was_edited_meanwhile:
-        marker.parent.mkdir(parents=True, exist_ok=True)
-        marker.touch()

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 
-from tests.support.checkout import ROOT
+from tests.support.checkout import CACHE, ROOT
 
 PACKAGES = (
     *(
@@ -56,9 +56,8 @@ exec unshare --map-user=65534 --map-group=65534 "$@"
 @cache
 def unpacked():
     """Return the folder with the files of the packages. It is kept between runs."""
-    kept = Path(os.environ.get("CANOPSIS_TEST_CACHE") or Path.home() / ".cache/canopsis-tests")
-    prefix = kept / f"debian-{hashlib.sha256(' '.join(PACKAGES).encode()).hexdigest()[:8]}"
-    with (kept / "debian.lock").open("w") as lock:
+    prefix = CACHE / f"debian-{hashlib.sha256(' '.join(PACKAGES).encode()).hexdigest()[:8]}"
+    with (CACHE / "debian.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (prefix / "complete").exists():
             shutil.rmtree(prefix, ignore_errors=True)

@@ -1,7 +1,7 @@
 """Real RabbitMQ and MongoDB servers on private ports, which tests can kill, freeze and restart.
 
-The programs come from the prefix in ``CANOPSIS_TEST_PREFIX``. It must have ``opt/mongodb``, ``opt/rabbitmq-server`` and
-``opt/erlang``, each with the ``current`` link that packages/ creates.
+The programs come from the prefix that run-tests.sh fills, or from the one in ``CANOPSIS_TEST_PREFIX``. It must have
+``opt/mongodb``, ``opt/rabbitmq-server`` and ``opt/erlang``, each with the ``current`` link that packages/ creates.
 """
 
 import os
@@ -29,6 +29,7 @@ from canopsis.store.mongo.client import Store, opened
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
+from tests.support.checkout import CACHE
 
 VARIABLE = "CANOPSIS_TEST_PREFIX"
 ENGINE = (sys.executable, "-c", "import sys; from canopsis.cli.engine import main; sys.exit(main(sys.argv[1:]))")
@@ -79,31 +80,36 @@ class MissingServerError(Exception):
     """A server program is not installed in the test prefix."""
 
 
+def servers_prefix() -> Path:
+    return Path(os.environ.get(VARIABLE) or CACHE / "servers")
+
+
 def locate(package: str, *patterns: str) -> Path:
     """Return the first file of ``package`` that matches one of ``patterns``, tried in order."""
-    prefix = os.environ.get(VARIABLE, "")
-    root = Path(prefix, "opt", package, "current") if prefix else None
-    for pattern in patterns if root is not None else ():
+    root = servers_prefix() / "opt" / package / "current"
+    for pattern in patterns:
         for path in sorted(root.resolve().glob(pattern)):
             return path
-    where = root or f"${VARIABLE} (not set)"
-    raise MissingServerError(
-        f"no {patterns[0]} in {where}: `./build-install.sh install {package} --prefix DIR` and set {VARIABLE}=DIR, "
-        "or let ./run-tests.sh do both"
-    )
+    raise MissingServerError(f"there is no {patterns[0]} in {root}. Install it with `./run-tests.sh set-up`.")
+
+
+def reserve_block(first_port: int) -> bool:
+    """Reserve the block of ports that begins at ``first_port``. Return False if a test process on this host has it."""
+    with socket.socket(socket.AF_UNIX) as reservation:
+        try:
+            reservation.bind(f"\0canopsis-test-ports-{first_port}")
+        except OSError:
+            return False
+        reservation.detach()  # the kernel releases the name when this process exits
+    return True
 
 
 def _reserve_ports() -> Iterator[int]:
     """Yield ports below the ephemeral range, from blocks that no other test process on this host holds."""
     block_size = 100
     for first in range(10_000, 24_000, block_size):
-        with socket.socket(socket.AF_UNIX) as reservation:
-            try:
-                reservation.bind(f"\0canopsis-test-ports-{first}")
-            except OSError:
-                continue
-            reservation.detach()  # the kernel releases the name when this process exits
-        yield from range(first, first + block_size)
+        if reserve_block(first):
+            yield from range(first, first + block_size)
 
 
 _PORTS = _reserve_ports()

@@ -5,13 +5,12 @@ import subprocess
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
-from pathlib import Path
 
 import pymongo
 from pymongo.errors import PyMongoError
 
 from tests.support.checkout import ROOT
-from tests.support.servers import HOST, VARIABLE, MongoDB, Server, locate
+from tests.support.servers import HOST, MongoDB, Server, locate, servers_prefix
 
 SHARD_KEYS = {
     "event_log": "_id",
@@ -29,7 +28,7 @@ class Router(Server):
     shards: list[MongoDB] = field(kw_only=True)
 
     def command(self):
-        prefix = Path(os.environ[VARIABLE], "router")
+        prefix = servers_prefix() / "router"
         subprocess.run([ROOT / "build-install.sh", "install", "--prefix", prefix, "mongos"], check=True)
         options = {
             "port": self.port,

@@ -11,7 +11,6 @@ from pathlib import Path
 import grimp
 import pytest
 
-from tests.support import checkout
 from tests.support.checkout import ROOT
 from tests.support.runner import durations
 from tests.support.runner.changed import select_tests
@@ -40,7 +39,8 @@ def test_another_commit_or_an_uncommitted_change_resets_the_results(begun, ended
 SCRATCH_TESTS = {
     "unit/test_logic.py": "def test_quick(): pass\n@pytest.mark.full\ndef test_full(): pass",
     "servers/test_path.py": "@pytest.mark.quick\ndef test_quick(): pass\ndef test_full(): assert not os.getenv('FAIL')",
-    "servers/test_rest.py": "def test_full(): pass\n@pytest.mark.long\ndef test_long(): pass",
+    "servers/test_rest.py": "def test_full(): pass\n"
+    "@pytest.mark.long\ndef test_long():\n    if os.getenv('SKIP'): pytest.skip('no root')",
 }
 
 
@@ -84,7 +84,6 @@ def test_a_checkout_without_a_repository_is_tested(scratch):
     done = run(scratch, "./run-tests.sh", "quick", "unit")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "100 %" in done.stdout
-    assert "tests/unit/test_logic.py::test_quick" in done.stdout.partition("the slowest")[2]
     assert "./run-tests.sh rest" in done.stdout.partition("left out")[2]
     last = json.loads((scratch / "log/tests/last.json").read_text())
     assert last == {"commit": None, "dirty": True, "stages": {"unit": {"result": "ok", "seconds": 0}}}
@@ -97,6 +96,25 @@ def test_the_test_sizes_quick_and_rest_add_up_to_full_without_overlap(scratch):
     assert rest == {f"{name}::test_full" for name in SCRATCH_TESTS}
     assert full == quick | rest
     assert "servers/test_rest.py::test_long" in passed_tests(run_pytest(scratch, "tests/servers/test_rest.py"))
+
+
+@pytest.mark.full
+def test_the_release_run_has_the_long_tests_and_fails_if_one_is_skipped(scratch):
+    assert passed_tests(run_pytest(scratch, "--size", "release")) == {"servers/test_rest.py::test_long"}
+    skipping = run_pytest(scratch, "--size", "release", SKIP="1")
+    assert skipping.returncode == 1
+    assert "no root" in skipping.stdout
+
+
+@pytest.mark.full
+def test_a_run_ends_with_the_slow_tests_that_are_not_main_paths(scratch):
+    results = scratch / "tests/support/runner/results.py"
+    results.write_text(results.read_text().replace("MAX_SECONDS = 5", "MAX_SECONDS = 0.2"))
+    slow_tests = "def test_slow(): time.sleep(0.3)\n@pytest.mark.main_path\ndef test_main(): time.sleep(0.3)\n"
+    (scratch / "tests/unit/test_slow.py").write_text(f"import time, pytest\n{slow_tests}")
+    listed = run_pytest(scratch, "--size", "full").stdout.partition("shorten them")[2]
+    assert "test_slow.py::test_slow" in listed
+    assert "test_main" not in listed
 
 
 @pytest.mark.full
@@ -118,22 +136,6 @@ def test_progress_follows_the_expected_time_and_not_the_number_of_tests():
         estimate.finish(nodeid)
     estimate.start(slow, now=0)
     assert [estimate.percent(now) for now in (0, 40, 500)] == [10, 50, 100]
-
-
-def test_a_slow_lint_is_skipped_only_after_it_has_passed_on_the_same_files(tmp_path, monkeypatch):
-    monkeypatch.setattr(checkout, "ROOT", tmp_path)
-    monkeypatch.setenv("CANOPSIS_TEST_CACHE", str(tmp_path / "cache"))
-
-    def lint(content):
-        (tmp_path / "role.yml").write_text(content)
-        try:
-            checkout.run_unless_passed_before(("grep", "good", "role.yml"), ["role.yml"])
-        except (pytest.fail.Exception, pytest.skip.Exception) as outcome:
-            return type(outcome).__name__
-        return "Passed"
-
-    outcomes = [lint(content) for content in ("bad", "bad", "good", "good", "good too", "bad")]
-    assert outcomes == ["Failed", "Failed", "Passed", "Skipped", "Passed", "Failed"]
 
 
 class TestChangedFiles:

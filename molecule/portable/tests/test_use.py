@@ -9,7 +9,6 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-import pytest
 import site_hosts as site
 from mishaps import making
 
@@ -33,12 +32,13 @@ def put(host: Any, path: str, **item: Any) -> None:
     site.as_user(host, f"{site.PREFIX}/bin/canopsis api PUT /api/v1/{path} --data {shlex.quote(json.dumps(item))}")
 
 
-@pytest.mark.skipif(not os.environ.get("CANOPSIS_TEST_IMAGE", ":el9").endswith(":el9"), reason="another image")
-def test_the_stand_in_has_the_limits_of_rhel_9(host: Any) -> None:
-    assert host.check_output("getconf GNU_LIBC_VERSION") == "glibc 2.34"
-    assert host.check_output("python3 --version").startswith("Python 3.9.")
-    assert [name for name in ("apt-get", "apt-cache", "dpkg", "dpkg-deb") if host.exists(name)] == []
-    assert not host.file("/etc/ssl/certs/ca-certificates.crt").exists
+if "CANOPSIS_TEST_IMAGE" not in os.environ:
+
+    def test_the_stand_in_has_the_limits_of_rhel_9(host: Any) -> None:
+        assert host.check_output("getconf GNU_LIBC_VERSION") == "glibc 2.34"
+        assert host.check_output("python3 --version").startswith("Python 3.9.")
+        assert [name for name in ("apt-get", "apt-cache", "dpkg", "dpkg-deb") if host.exists(name)] == []
+        assert not host.file("/etc/ssl/certs/ca-certificates.crt").exists
 
 
 def test_canopsis_trusts_the_certificate_authorities_of_the_host(host: Any) -> None:

@@ -60,7 +60,7 @@ def with_people(site_db, request):
     """The keys of users with random perimeters."""
     some = random.Random(2015)
     keys = []
-    for number in range(1000 if request.config.option.all else 100):
+    for number in range(1000 if request.config.option.size == "release" else 100):
         patterns = ["/".join(some.choices(PARTS, k=some.randint(1, 2))) for _ in range(some.randint(1, 3))]
         role = Role(id=f"role{number}", rights=["*:read"], perimeter=patterns)
         assert RuleStore(KIND.name).put(site_db, role, "the test", 0)

@@ -127,7 +127,7 @@ EXEMPTIONS = {
         Exemption("hypcontrol", RunWithOtherArguments("tests/site/test_site_commands.py", '"hypcontrol"'), count=2),
         Exemption("canopsis-deploy site", _SITE),
         Exemption("CANOPSIS_PREFIX=~/site2", _BUILD),
-        Exemption("podman build", RunWithOtherArguments("tests/molecule/test_image.py", 'podman("build"'), count=4),
+        Exemption("podman build", RunWithOtherArguments("tests/site/test_image.py", 'podman("build"'), count=4),
         Exemption("./build-install.sh bundle", _BUNDLE),
         Exemption("./build-install.sh --from", RunWithOtherArguments("tests/site/building.py", '"--from"')),
         Exemption("./build-install.sh remove", RunWithOtherArguments("tests/site/local_site.py", '"remove", "--yes"')),

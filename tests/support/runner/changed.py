@@ -25,7 +25,7 @@ TESTS_BY_PATH = {
     "build-install.sh": ("tests/unit/test_build_*", "tests/site/*"),
     "benchmarks/*": ("tests/unit/benchmarks/*",),
     "run-tests.sh": ("tests/unit/test_run_tests.py",),
-    "tests/durations.json": (),
+    "tests/release/results.json": (),
     "docs/*": (),
     "*.md": (),
     "molecule/*": (),
@@ -114,7 +114,7 @@ def _module_of(name):
 
 def main(revision):
     graph = grimp.build_graph("canopsis", "tests", cache_dir=None)
-    test_files = [name for name in files("tests/**/test_*.py") if not name.startswith("tests/molecule/")]
+    test_files = files("tests/**/test_*.py")
     sys.stdout.writelines(f"{name}\n" for name in select_tests(changed_files(revision), graph, test_files))
 
 

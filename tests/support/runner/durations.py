@@ -6,13 +6,12 @@ from collections import Counter
 from tests.support.checkout import ROOT
 from tests.support.runner.sizes import stage_of
 
-COMMITTED = ROOT / "tests" / "durations.json"
-"""Seconds by test function, for the first run in a checkout."""
-
 MEASURED = ROOT / "log" / "tests" / "durations.json"
-"""The same, updated by every run in this checkout."""
+"""Seconds by test function, from the runs in this checkout."""
 
 MIN_RECORDED_SECONDS = 1.0
+SECONDS_BY_STAGE = {"lint": 1.0, "types": 20.0, "layers": 1.0, "unit": 0.01, "console": 1.0, "site": 5.0}
+"""The expected time of a test that this checkout has not timed."""
 
 
 def function_of(nodeid):
@@ -20,8 +19,7 @@ def function_of(nodeid):
 
 
 def load_recorded():
-    committed, measured = (json.loads(path.read_text()) if path.is_file() else {} for path in (COMMITTED, MEASURED))
-    return committed | measured
+    return json.loads(MEASURED.read_text()) if MEASURED.is_file() else {}
 
 
 def estimate(nodeids, recorded):
@@ -32,7 +30,7 @@ def estimate(nodeids, recorded):
         function = function_of(nodeid)
         if function in recorded:
             return recorded[function] / cases[function]
-        return 0.01 if stage_of(nodeid) == "unit" else min(0.2, MIN_RECORDED_SECONDS / cases[function])
+        return SECONDS_BY_STAGE.get(stage_of(nodeid), 0.2)
 
     return {nodeid: seconds_of(nodeid) for nodeid in nodeids}
 

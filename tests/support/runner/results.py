@@ -7,12 +7,17 @@ import pytest
 
 from tests.support.checkout import ROOT, git
 from tests.support.runner import durations
-from tests.support.runner.sizes import FULL, selects_whole_stages, stage_of
+from tests.support.runner.sizes import FULL, LONG, selects_whole_stages, stage_of
 
 LAST = ROOT / "log" / "tests" / "last.json"
 
 PARTS = LAST.with_name("parts.json")
 """Like last.json, but by stage and size, such as ``unit/quick``. The quick run and the rest each write their parts."""
+
+MAX_SECONDS = 5
+"""A test function that takes longer, with all its cases, belongs in the release run unless it is a main path."""
+
+MAX_SLOW_TESTS_SHOWN = 15
 
 
 class Results:
@@ -24,6 +29,7 @@ class Results:
         self.seconds_by_test = Counter()
         self.seconds_by_part = Counter()
         self.failed_parts = set()
+        self.limited_seconds_by_function = Counter()
 
     def pytest_collectreport(self, report):
         if report.failed:
@@ -36,6 +42,9 @@ class Results:
         self.seconds_by_part[part] += report.duration
         if report.failed:
             self.failed_parts.add(part)
+        # The first test of a process pays for the shared servers, so the set-up does not count.
+        elif report.when == "call" and report.size != LONG and not report.is_main_path:
+            self.limited_seconds_by_function[durations.function_of(report.nodeid)] += report.duration
 
     def pytest_terminal_summary(self, terminalreporter, exitstatus):
         parts = {
@@ -46,10 +55,8 @@ class Results:
             for part in sorted({*self.seconds_by_part, *self.failed_parts})
         }
         for stage, outcome in sum_by_stage(parts).items():
-            terminalreporter.write_sep("-", f"{stage}: {outcome['result']}, {outcome['seconds']} s; the slowest")
-            slowest = [timing for timing in self.seconds_by_test.most_common() if stage_of(timing[0]) == stage]
-            for nodeid, seconds in slowest[:3]:
-                terminalreporter.write_line(f"{seconds:8.2f}  {nodeid}")
+            terminalreporter.write_line(f"{stage}: {outcome['result']}, {outcome['seconds']} s")
+        self._list_slow_tests(terminalreporter)
 
         ran_to_the_end = exitstatus == pytest.ExitCode.OK or (
             exitstatus == pytest.ExitCode.TESTS_FAILED and not self.config.option.maxfail
@@ -60,6 +67,14 @@ class Results:
             merged = merge_runs(earlier, self.tree_at_start, tree_state(), parts)
             PARTS.write_text(json.dumps(merged, indent=2) + "\n")
             LAST.write_text(json.dumps(merged | {"stages": sum_by_stage(merged["stages"])}, indent=2) + "\n")
+
+    def _list_slow_tests(self, terminal):
+        slow = [timing for timing in self.limited_seconds_by_function.most_common() if timing[1] > MAX_SECONDS]
+        if not slow or self.config.option.size == "release":
+            return
+        terminal.write_sep("-", f"{len(slow)} tests took over {MAX_SECONDS} s: shorten them, or mark them long")
+        for function, seconds in slow[:MAX_SLOW_TESTS_SHOWN]:
+            terminal.write_line(f"{seconds:8.1f}  {function}")
 
 
 def sum_by_stage(parts):

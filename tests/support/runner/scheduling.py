@@ -3,40 +3,26 @@
 import os
 import random
 from collections import Counter
-from functools import cache
 
 import pytest
 from xdist.scheduler import LoadScopeScheduling
 
 from tests.support.checkout import ROOT
 from tests.support.runner import durations
-from tests.support.runner.sizes import run_size, stage_of
-
-_SITE_FILES_WITH_OWN_BUILD = (
-    "tests/site/recipes/test_recipes.py",
-    "tests/site/test_packages.py",
-    "tests/site/test_update.py",
-)
+from tests.support.runner.sizes import source_of, stage_of
 
 
 class Groups:
     """Divides the tests into groups. One process runs a whole group, in the order of its files."""
 
-    def __init__(self, config):
-        self._has_long_tests = run_size(config) == "all"
-        self._has_containers = config.option.all or any("molecule" in name for name in config.args)
-
     def group_of(self, nodeid):
         stage, file = stage_of(nodeid), nodeid.partition("::")[0]
-        # Containers change the host's network, which aborts a browser's requests. So these never run side by side.
-        if self._has_containers and stage in ("molecule", "console"):
-            return "console"
         if stage == "console" and not _has_own_site(file):
             return "console"
-        if stage == "site" and file not in _SITE_FILES_WITH_OWN_BUILD:
+        if stage == "site":
             return "site"
-        # These files then start one private broker and one private database between them. Long tests would queue up.
-        if not self._has_long_tests and "mark.own_server" in _source_of(file):
+        # These files then start one private broker and one private database between them.
+        if "mark.own_server" in source_of(ROOT / file):
             return "private servers"
         return file
 
@@ -76,11 +62,6 @@ def _shuffle_console_tests(items, seed):
     items.sort(key=place_of)
 
 
-@cache
-def _source_of(file):
-    return (ROOT / file).read_text()
-
-
 def _has_own_site(file):
     """Return whether a file of console tests overrides the ``site`` fixture."""
-    return "\ndef site(" in _source_of(file)
+    return "\ndef site(" in source_of(ROOT / file)
