@@ -3,6 +3,8 @@
 canopsis:
   vars:
     canopsis_servers: debian
+    # Only this release of RabbitMQ can mirror queues.
+    rabbitmq_ha_mode: classic
   children:
     mongodb:
       hosts:

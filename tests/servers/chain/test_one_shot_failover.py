@@ -13,7 +13,7 @@ from canopsis.store.mongo import client
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import declare
 from tests.servers.chain.one_shot_tool import OneShotTool, pager_of
-from tests.servers.deploy.test_rabbitmq_cluster import PASSWORD, Brokers, running
+from tests.servers.deploy.broker_cluster import PASSWORD, Brokers, running
 from tests.support.chain_processes import Chain
 from tests.support.servers import HOST, eventually, replica_set, with_long_timeout
 from tests.support.web import FILES, Web, add_server_user, add_users
