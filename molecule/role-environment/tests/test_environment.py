@@ -27,7 +27,7 @@ def test_only_the_packages_for_the_hosts_groups_are_installed(host: Any) -> None
     done = host.run(f"{site.AS_USER} {site.PREFIX}/var/lib/source/build-install.sh list --json --prefix {site.PREFIX}")
     assert done.rc == 0, done.stderr
     installed = {row["name"] for row in json.loads(done.stdout) if row["installed"]}
-    assert installed == {"mongodb", "canopsis"}
+    assert installed == {"mongodb", "canopsis", "python3.15"}
 
 
 def test_the_installed_canopsis_command_runs(host: Any) -> None:
