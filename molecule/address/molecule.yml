@@ -1,4 +1,7 @@
 ---
+ansible:
+  playbooks:
+    prepare: ../shared/prepare_haproxy.yml
 scenario:
   test_sequence: [destroy, create, prepare, converge, verify, destroy]
 # The tests build on each other.

@@ -1,7 +1,7 @@
 ---
 # Provides what the README takes for granted: a checkout, SSH access, a DNS name, and a way to the package indexes.
 - name: Prepare the containers for HAProxy
-  ansible.builtin.import_playbook: ../address/prepare.yml
+  ansible.builtin.import_playbook: ../shared/prepare_haproxy.yml
 
 - name: Connect the hosts to their surroundings
   hosts: all

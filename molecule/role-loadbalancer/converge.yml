@@ -1,6 +1,6 @@
 ---
 - name: Prepare the container
-  ansible.builtin.import_playbook: ../address/prepare.yml
+  ansible.builtin.import_playbook: ../shared/prepare_haproxy.yml
 
 - name: Role loadbalancer, with the user's certificate and no virtual address
   hosts: canopsis

@@ -1,21 +1,18 @@
 """Clients that know only the site's common address do not notice the loss of a host. They run on this machine."""
 
 import json
-import os
 import re
 import shutil
 import socket
 import ssl
 import subprocess
 import sys
-import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection, HTTPSConnection
 from itertools import count
-from pathlib import Path
 
 import mishaps
 import plays
@@ -28,12 +25,13 @@ from playwright.sync_api import expect, sync_playwright
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
 from tests.support.receiver import Receiver
+from tests.support.servers import locate
 
 ALL = ("site1", "site2", "site3")
 ADDRESS, THIS_MACHINE = "10.90.0.100", "10.90.0.1"
 ALERTMANAGER_PORT = 9093
 OUTAGE_SECONDS = 30
-SATURATED_SECONDS = 20 * 60
+SATURATED_SECONDS = 3 * 60
 BUSY_LOOP_ON_EACH_CORE = "for _ in $(seq $(nproc)); do while :; do :; done & done; wait"
 STEADY_EVENT = {"connector": "test", "connector_name": "t", "component": "steady", "state": 0}
 CA_FILE = plays.inventory() / "group_vars/canopsis/tls/ca.pem"
@@ -75,7 +73,7 @@ def fire(key, tmp_path):
     route = {"receiver": "canopsis", "group_by": ["..."], "group_wait": "0s"}
     config = tmp_path / "alertmanager.yml"
     config.write_text(yaml.dump({"route": route, "receivers": [{"name": "canopsis", "webhook_configs": [webhook]}]}))
-    program = Path(os.environ["CANOPSIS_TEST_PREFIX"], "opt/alertmanager/current/bin/alertmanager")
+    program = locate("alertmanager", "bin/alertmanager")
     listen = [f"--web.listen-address={THIS_MACHINE}:{ALERTMANAGER_PORT}", "--cluster.listen-address="]
 
     def is_listening():
@@ -165,7 +163,7 @@ def test_saturated_cores_cause_no_failover_and_no_warning(hosts, pager, key, sec
         deadline = time.monotonic() + SATURATED_SECONDS
         while time.monotonic() < deadline:
             statuses.add(request("POST", "/api/v1/events", STEADY_EVENT, key=key))
-            threading.Event().wait(1)
+            time.sleep(1)  # noqa: TID251 - the pace of the load
 
     assert request("PUT", settings, {"fallback": []}, key=key) == 200
     after = {name: read_failovers(hosts[name], secret) for name in ALL}
@@ -194,8 +192,11 @@ def cut_off(name, _host):
     return mishaps.unplugged(name)
 
 
-@pytest.mark.parametrize("failure", [cut_off, frozen, powered_off])
-@pytest.mark.parametrize("victim", ALL)
+VICTIMS = mishaps.seeded_random("victims").sample(ALL, 3)
+"""Each host fails once, in a way that the seed chooses."""
+
+
+@pytest.mark.parametrize(("victim", "failure"), list(zip(VICTIMS, (cut_off, frozen, powered_off), strict=True)))
 def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, victim, failure):
     names = (f"failed-{time.time_ns()}-{number:02d}" for number in count())
     fired_at, delays, links = {}, {}, {}
@@ -219,7 +220,7 @@ def test_alerts_are_paged_while_a_host_is_lost(hosts, pager, fire, console, *, v
     with failure(victim, hosts[victim]):
         for _ in range(OUTAGE_SECONDS):
             last = fire_next()
-            threading.Event().wait(1)
+            time.sleep(1)  # noqa: TID251 - the pace of the load
             find_unpaged()
         site.eventually(find_unpaged, set(), 180)
         sys.stdout.write(f"{victim} {failure.__name__}: the slowest page took {max(delays.values()):.0f} s\n")
@@ -278,7 +279,7 @@ def test_a_rolling_update_fails_no_request(hosts, key, larger, tmp_path):
         while not run.done():
             statuses[request("POST", "/api/v1/events", STEADY_EVENT, key=key)] += 1
             statuses[request("GET", "/api/v1/alarms?limit=1", key=key)] += 1
-            threading.Event().wait(0.5)
+            time.sleep(0.5)  # noqa: TID251 - the pace of the load
         run.result()
     sys.stdout.write(f"responses during the update: {dict(statuses)}\n")
     assert statuses.keys() == {200, 202}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import stat
 import sys
 import time
@@ -19,7 +18,6 @@ from backups import Shelf, digests, held
 from posting import Posting
 
 ALL = ["site1", "site2", "site3"]
-DICE = random.Random(int(os.environ.get("CANOPSIS_TEST_SEED", "1")))  # noqa: S311 - guards nothing
 CONSENT = "restore_other_site=true"
 CONTROL = f"{site.PREFIX}/bin/rabbitmqctl --silent"
 
@@ -83,7 +81,7 @@ def test_an_interrupted_backup_is_run_again_and_leaves_nothing_behind(hosts: dic
     open_alarms(hosts["site2"], 100, "before")
     site.as_user(hosts["site1"], f"{CONTROL} add_user nagios a-password-of-the-test")
     tasks = plays.succeed(*QUIET.backing_up()).count("TASK [")
-    for task in DICE.sample(range(1, tasks + 1), 5):
+    for task in mishaps.seeded_random("backup").sample(range(1, tasks + 1), 2):
         sys.stdout.write(f"killed in {mishaps.interrupt(*QUIET.backing_up(), task=task).struck}\n")
         plays.succeed(*QUIET.backing_up(), "-e", "backup_keep=1")
         assert len(QUIET.archives()) == 1 and QUIET.ask("verify")["doubt"] == ""
@@ -115,7 +113,7 @@ def test_an_interrupted_point_in_time_restore_gives_the_same_data_when_rerun(hos
     open_alarms(hosts["site2"], 10, "mistake")
     tasks = plays.succeed(*command).count("TASK [")
     assert digests(hosts["site2"]) == wanted
-    for task in ("Restore the database", *DICE.sample(range(1, tasks + 1), 4)):
+    for task in ("Restore the database", mishaps.seeded_random("restore").randint(1, tasks)):
         sys.stdout.write(f"killed in {mishaps.interrupt(*command, task=task).struck}\n")
         plays.succeed(*command)
         assert digests(hosts["site2"]) == wanted

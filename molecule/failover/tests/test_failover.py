@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-import threading
+import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -39,7 +39,7 @@ def kill(host: Any, program: str) -> None:
 def freeze(host: Any) -> None:
     """Suspend all of the site's processes on a host for FROZEN seconds, with their connections open."""
     host.check_output("pkill -STOP -u canopsis")
-    threading.Event().wait(FROZEN)
+    time.sleep(FROZEN)  # noqa: TID251 - the outage
     host.check_output("pkill -CONT -u canopsis")
 
 
@@ -72,7 +72,7 @@ class Case:
         posting = Posting(seen, run, self.key, through, SECONDS / BATCHES, BATCHES)
 
         def strike_in_the_middle() -> None:
-            threading.Event().wait(SECONDS / 5)
+            time.sleep(SECONDS / 5)  # noqa: TID251 - the failure comes in the middle of the load
             strike()
 
         said = posting.during(strike_in_the_middle)
@@ -110,7 +110,7 @@ def test_the_site_survives_a_network_partition_of_one_host(case: Case) -> None:
 
     def cut_off() -> None:
         with outside.apart(case.inits[victim], others):
-            threading.Event().wait(CUT_OFF)
+            time.sleep(CUT_OFF)  # noqa: TID251 - the outage
 
     case.assert_survives("apart", victim, cut_off)
 

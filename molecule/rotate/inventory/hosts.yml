@@ -5,10 +5,9 @@ canopsis:
   children:
     mongodb:
       hosts: &hosts
-        # The scenario stores a million events, whose hourly merge overflows the tiny cache of other test hosts.
-        site1: &roomy {mongodb_cache_max_gb: 2}
-        site2: *roomy
-        site3: *roomy
+        site1:
+        site2:
+        site3:
     rabbitmq:
       hosts: *hosts
     engines:

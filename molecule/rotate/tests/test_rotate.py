@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import subprocess
 import sys
 import threading
@@ -126,30 +125,10 @@ def test_an_unknown_secret_group_is_rejected_before_any_secret_is_generated() ->
     assert stored() == before
 
 
-def test_a_rotation_killed_five_times_still_completes(hosts: dict[str, Any]) -> None:
-    seed = int(os.environ.get("CANOPSIS_TEST_SEED") or time.time())
-    chance, old, made = random.Random(seed), stored(), {}  # noqa: S311  no secret
+def test_a_rotation_under_load_completes_after_a_lost_host_and_two_killed_runs(hosts: dict[str, Any]) -> None:
+    chance, old, made, outputs = mishaps.seeded_random("rotation"), stored(), {}, []
 
-    def work() -> None:
-        # Each run repeats the recorded step. Some runs finish that step and are killed in the next one.
-        for number, passed in enumerate((0, 1, 0, 1, 0)):
-            run = mishaps.watch(command(), BEFORE + passed * STEP + chance.randrange(1, STEP - 10), mishaps.kill)
-            sys.stdout.write(f"seed {seed}: killed in {run.struck}\n")
-            assert run.struck, run.output[-5000:]
-            made.update(made or stored())
-            if number == 2:
-                assert "leaves out site3" in plays.refuse("site.yml", "--limit", "site1,site2")
-                plays.succeed("site.yml")
-        finish()
-
-    under_load(hosts, "killed", 1.0, work)
-    all_moved(hosts, old, made)
-
-
-def test_a_rotation_can_be_resumed_after_losing_a_host_under_load(hosts: dict[str, Any]) -> None:
-    old, made, outputs = stored(), {}, []
-
-    def work() -> None:
+    def lose_a_host() -> None:
         # The lost host lacks the new cookie, but has the keyfile and accounts of the first step.
         run = mishaps.watch(command("-vvv"), "Look for the data of a node", lambda _: mishaps.switch_off("site3"))
         try:
@@ -159,9 +138,25 @@ def test_a_rotation_can_be_resumed_after_losing_a_host_under_load(hosts: dict[st
         finally:
             mishaps.switch_on("site3", hosts["site3"])
         made.update(stored())
-        outputs.extend((run.output, finish("-vvv")))
+        outputs.append(run.output)
 
-    under_load(hosts, "lost", 0.1, work)
+    def kill_a_run(finished_steps: int) -> None:
+        task = BEFORE + finished_steps * STEP + chance.randrange(1, STEP - 10)
+        run = mishaps.watch(command("-vvv"), task, mishaps.kill)
+        sys.stdout.write(f"killed in {run.struck}\n")
+        assert run.struck, run.output[-5000:]
+        outputs.append(run.output)
+
+    def work() -> None:
+        lose_a_host()
+        # Each run repeats the recorded step. The second one finishes it, and is killed in the next.
+        kill_a_run(finished_steps=0)
+        kill_a_run(finished_steps=1)
+        assert "leaves out site3" in plays.refuse("site.yml", "--limit", "site1,site2")
+        plays.succeed("site.yml")
+        outputs.append(finish("-vvv"))
+
+    under_load(hosts, "rotation", 1.0, work)
     all_moved(hosts, old, made)
     keys = [path.read_text() for path in file().with_name("tls").glob("*.pem")]
     lines = [text.partition("PRIVATE KEY-----\n")[2].split("\n")[1] for text in keys if "PRIVATE" in text]

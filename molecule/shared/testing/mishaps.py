@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import os
+import random
 import signal
 import subprocess
 import sys
-import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -20,6 +21,9 @@ from site_hosts import ROOT, eventually
 
 sys.path.insert(0, str(ROOT / "molecule/shared"))
 import hosts as making
+
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
+"""Chooses the points at which a drill strikes. The release run takes it from the commit."""
 
 INTO_THE_TASK = 0.7
 """Seconds between a task heading and the failure.
@@ -35,6 +39,11 @@ class Run:
     code: int
     output: str
     struck: str
+
+
+def seeded_random(purpose: str) -> random.Random:
+    """Return a generator that depends only on the seed and on ``purpose``."""
+    return random.Random(f"{SEED} {purpose}")  # noqa: S311 - no secret
 
 
 def switch_off(name: str) -> None:
@@ -119,7 +128,7 @@ def watch(command: list[str], task: int | str, strike: Callable[[int], None], af
             count += 1
             if count == task or (isinstance(task, str) and task in line):
                 struck = line.rstrip(" *\n")
-                threading.Event().wait(INTO_THE_TASK)
+                time.sleep(INTO_THE_TASK)  # noqa: TID251 - the failure comes in the middle of a task
                 strike(run.pid)
     return Run(run.returncode, "".join(lines), struck)
 

@@ -90,7 +90,7 @@ def remember_addresses(hosts: list[str]) -> None:
         while True:
             with suppress(OSError):
                 known[host] = socket.gethostbyname(host)
-            threading.Event().wait(2)
+            time.sleep(2)  # noqa: TID251 - the retry delay
 
     for host in hosts:
         threading.Thread(target=follow, args=(host,), daemon=True).start()

@@ -39,7 +39,7 @@ def main() -> None:
         record("opened", name)
         event = {"connector": "pager", "connector_name": "test", "component": name, "state": 2, "event_id": name}
         post_until_accepted(hosts, number, key, "-", [event])
-        threading.Event().wait(2)
+        time.sleep(2)  # noqa: TID251 - the pace of the alarms
 
 
 if __name__ == "__main__":

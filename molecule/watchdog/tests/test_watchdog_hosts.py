@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shlex
 import sys
-import threading
 import time
 from typing import Any
 
@@ -61,7 +60,7 @@ def survivor(hosts: dict[str, Any]) -> Any:
         site.eventually(lambda: "notifies   hook" in canopsis(member, "watchdog", "status"), True)  # noqa: B023 - called at once
     site.eventually(lambda: site.status(host)[0], 0, 180)
     # The deployment can count as an outage. A failure soon after it would continue that one, and be reported at once.
-    threading.Event().wait(OUTAGE_ENDS_WITHIN)
+    time.sleep(OUTAGE_ENDS_WITHIN)  # noqa: TID251 - no command shows that the outage is closed
     return host
 
 
@@ -71,9 +70,9 @@ def test_the_loss_of_a_host_gives_one_warning(hosts: dict[str, Any], survivor: A
     with mishaps.lost(victim, hosts[victim]):
         site.eventually(lambda: bool(read_messages(survivor)), True, 300)
         sys.stdout.write(f"the first message came after {time.monotonic() - began:.0f} s\n")
-        threading.Event().wait(SECOND_MESSAGE_WITHIN)
+        time.sleep(SECOND_MESSAGE_WITHIN)  # noqa: TID251 - time for a duplicate to arrive
     site.eventually(lambda: len(read_messages(survivor)) > 1, True, 300)
-    threading.Event().wait(SECOND_MESSAGE_WITHIN)
+    time.sleep(SECOND_MESSAGE_WITHIN)  # noqa: TID251 - time for a duplicate to arrive
 
     messages = read_messages(survivor)
     sys.stdout.writelines(f"{message['subject']}\n{message['output']}\n" for message in messages)

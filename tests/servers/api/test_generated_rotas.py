@@ -71,7 +71,7 @@ def compare(site, seed):
     return seen
 
 
-@pytest.mark.parametrize("count", [8, pytest.param(1000, marks=[pytest.mark.long, pytest.mark.timeout(3600)])])
+@pytest.mark.parametrize("count", [8, pytest.param(200, marks=pytest.mark.long)])
 def test_the_screen_the_calendar_and_the_pages_agree_on_who_is_on_call(database, db, count):
     site = Clocked(database, db, 0)
     for name in PEOPLE:

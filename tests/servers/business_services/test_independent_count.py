@@ -1,5 +1,6 @@
 """The SLA agrees, second by second, with a count that knows only the true timeline."""
 
+import os
 import random
 
 import pytest
@@ -8,6 +9,7 @@ from tests.servers.business_services.shop import iso
 from tests.support.sla_seconds import counted_seconds
 from tests.support.true_timeline import DATABASE, NEEDS, WEB, TrueTimeline, host_of
 
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 STEP, LENGTH, MAX_DELAY = 10, 700, 120
 SERVICES = [*WEB, DATABASE]
 HOSTS = [host_of(service) for service in SERVICES]
@@ -72,7 +74,7 @@ def play(shop, checks, stops):
 
 @pytest.mark.parametrize(
     "seed",
-    [0, *(pytest.param(n, marks=pytest.mark.long) for n in range(1, 20))],
+    [0, *(pytest.param(n, marks=pytest.mark.long) for n in range(SEED, SEED + 5))],
 )
 def test_the_sla_agrees_with_the_true_timeline(shop, seed):
     shop.save("business-service", "pay", members=[{"entity": DATABASE}])

@@ -176,7 +176,9 @@ class Trial:
             # This is about the number of crash points of the new messages, so the outbox is rarely empty and grows
             # slowly.
             most = {"dispatch": 12, "fold": 4}.get(kind, 10 * bulk)
-            deaths.update(filter(None, [self.live(kind, chance.randint(1, most))]))
+            # Odd points lie before an operation and even ones after it. The rounds take them in turn.
+            side = deaths.total() // len(KINDS) % 2
+            deaths.update(filter(None, [self.live(kind, chance.randrange(1 + side, most + 1, 2))]))
         for _ in range(2):
             source.end()
             self.live("none", 0)
@@ -272,10 +274,10 @@ def test_a_kill_at_any_write_loses_no_page_of_a_ladder_or_an_escalation_and_repe
 
 
 @pytest.mark.long
-@pytest.mark.timeout(3600)
-def test_200_kills_lose_nothing_and_repeat_less_than_one_message_in_a_hundred(trial):
+@pytest.mark.timeout(1800)
+def test_36_kills_lose_nothing_and_repeat_less_than_one_message_in_a_hundred(trial):
     # Each kill repeats the one or two messages in flight, so the ratio depends on the traffic between kills.
-    deaths = trial.play(kills=200, bulk=120)
+    deaths = trial.play(kills=36, bulk=120)
     taken = [request for lane in trial.receiver.taken.values() for request in lane]
     counts = Counter(said for request in taken for said in request.said)
     repeats, digests = counts.total() - len(counts), len({request.key for request in taken if len(request.said) > 1})

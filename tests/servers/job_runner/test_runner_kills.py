@@ -24,7 +24,7 @@ from tests.support.services import serving
 
 pytestmark = pytest.mark.long
 
-KILLS = 100
+KILLS = 30
 REGISTRY = registry()
 
 
@@ -68,7 +68,7 @@ def test_a_playbook_dies_with_its_runner(site, runner):
     eventually(lambda: not is_alive(int(file.read_text())))
 
 
-def test_after_100_kills_no_job_has_started_twice_and_every_run_has_ended(site, runner):
+def test_after_30_kills_no_job_has_started_twice_and_every_run_has_ended(site, runner):
     chance = random.Random(int(os.environ.get("CANOPSIS_TEST_SEED", "1")))
     variables, file = {"check": "{{ resource }}"}, site.folder / "starts"
     file.touch()

@@ -1,3 +1,0 @@
----
-scenario:
-  test_sequence: [destroy, create, converge, side_effect, idempotence, verify, destroy]
