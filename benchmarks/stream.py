@@ -187,7 +187,7 @@ def measured(site: Site, name: str, seconds: float, cut: Cut | None = None) -> d
     begin = len(site.load.sent)
     if cut is not None:
         cut[0]()
-    threading.Event().wait(seconds)
+    time.sleep(seconds)  # noqa: TID251 - the length of the load
     if cut is not None:
         cut[1]()
     back, end = time.monotonic(), len(site.load.sent)

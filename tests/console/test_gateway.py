@@ -127,7 +127,7 @@ def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp
             with suppress(OSError), smtplib.SMTP(HOST, gateway.smtp_port, timeout=10) as server:
                 server.sendmail("ups@example.org", ADDRESS, f"{headers}\r\n")
                 return f"{name} {number}"
-            threading.Event().wait(0.05)
+            time.sleep(0.05)  # noqa: TID251 - the mail client's retry delay
 
     def send_inform(number):
         index = kills * 100_000 + number
@@ -146,7 +146,7 @@ def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp
         sender.start()
     for kill in range(kills):
         if kill == kills // 2:
-            threading.Event().wait(began + outage - time.monotonic())
+            time.sleep(max(0, began + outage - time.monotonic()))  # noqa: TID251 - the outage
             gateway.point_to(url_of(site), key_of("operator"))
         enough = len(confirmed) + random.randint(10, 40)
         eventually(lambda: len(confirmed) >= enough)  # noqa: B023 - it is called in this round

@@ -2,7 +2,6 @@
 
 import json
 import re
-import threading
 import time
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
@@ -198,7 +197,7 @@ def review_suggestions(program, name):
     # The replay needs a short alarm, so that its response lists an example of a silenced one.
     host = f"{name}-blip"
     program.alarm(host, "ping")
-    threading.Event().wait(1)
+    time.sleep(1)  # noqa: TID251 - the length of the problem
     recovery = {"connector": "old", "connector_name": "program", "component": host, "resource": "ping", "state": 0}
     program.call("POST", "events", recovery)
     eventually(lambda: not program.site.listed("alarms", component=host), 60, "the alarm is resolved")

@@ -1,6 +1,5 @@
 """Calls the routes that release 1.2.0 added, and leaves something of each kind stored."""
 
-import threading
 import time
 
 from tests.site.local_site import eventually
@@ -52,7 +51,7 @@ def set_up_slack_app(program):
     program.call("POST", "slack-settings/default/check")
     program.call("PUT", "receivers/ops-channel", {"notifier": "slack_app", "settings": {"channel": "#ops"}})
     # The site closes its connection a second after the settings were deleted. A command sent just then gets no reply.
-    threading.Event().wait(3)
+    time.sleep(3)  # noqa: TID251 - the site does not show when it has closed the connection
 
 
 def link_slack_account(program, name):
@@ -127,7 +126,7 @@ def stop_web_server_briefly(program, name):
     program.first(f"entities?search={name}-healthy")
     program.site.good("service", "webserver", "stop")
     stopped_at = time.time()
-    threading.Event().wait(OUTAGE_SECONDS)
+    time.sleep(OUTAGE_SECONDS)  # noqa: TID251 - the outage
     program.site.good("service", "webserver", "start")
     program.site.ready()
     moment = stopped_at + OUTAGE_SECONDS / 2

@@ -2,7 +2,7 @@
 
 import json
 import os
-import threading
+import time
 import uuid
 
 import pytest
@@ -28,7 +28,7 @@ def test_engines_survive_a_prolonged_server_outage_under_load(site, server):
         eventually(lambda: status_of(site.port, "/api/v1/readyz") == 503, 30, "/readyz answers 503")
         assert status_of(site.port, "/api/v1/healthz") == 200
         check_refusal(site, server)
-        threading.Event().wait(OUTAGE)
+        time.sleep(OUTAGE)  # noqa: TID251 - the outage
         check_refusal(site, server)
         site.good("service", server, "start")
         site.ready()

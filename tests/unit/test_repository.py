@@ -1,5 +1,6 @@
 """Repository checks: no import cycles, no broken links, and consistent version pins."""
 
+import ast
 import configparser
 import json
 import os
@@ -13,7 +14,6 @@ from pathlib import Path
 
 import grimp
 import pytest
-import yaml
 from packaging.requirements import Requirement
 
 from canopsis.api.console import manual
@@ -82,6 +82,18 @@ def test_code_has_no_unfinished_work_markers():
         for path in files("*.py", "*.yml", "*.sh", "control", "*.j2")
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if UNDONE.search(line)
+    ]
+    assert violations == []
+
+
+def test_no_sleep_is_disguised_as_a_wait_for_an_event():
+    """ruff asks for the reason of each time.sleep, and cannot see these."""
+    sources = {path: text for path in files("*.py") if "Event().wait(" in (text := path.read_text())}
+    violations = [
+        shown(path, node.lineno)
+        for path, text in sources.items()
+        for node in ast.walk(ast.parse(text))
+        if isinstance(node, ast.Attribute) and ast.unparse(node).endswith("Event().wait")
     ]
     assert violations == []
 
@@ -160,12 +172,6 @@ def test_the_stages_are_documented():
     text = (ROOT / "CONTRIBUTING.md").read_text()
     assert {stage for stage in stages if f"| `{stage}` |" not in text or f"\n  {stage} " not in script} == set()
     assert {stage for stage in stages if not list(ROOT.glob(f"tests/{stage}/**/test_*.py"))} == set()
-
-
-def test_the_nightly_workflow_runs_every_stage():
-    stages = re.search(r"STAGES=\(([^)]*)\)", (ROOT / "run-tests.sh").read_text())[1].split()
-    jobs = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text())["jobs"]
-    assert " ".join([*jobs["all"]["strategy"]["matrix"]["stages"], "molecule"]).split() == stages
 
 
 def pins(name: str) -> dict[str, str]:

@@ -52,7 +52,7 @@ def heartbeats_per_second(client):
         return client.admin.command("serverStatus")["metrics"]["commands"]["replSetHeartbeat"]["total"]
 
     before, began = total(), time.monotonic()
-    threading.Event().wait(2)
+    time.sleep(2)  # noqa: TID251 - the time of the measurement
     return (total() - before) / (time.monotonic() - began)
 
 

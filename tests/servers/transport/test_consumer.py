@@ -271,7 +271,7 @@ def test_heartbeats_keep_an_idle_connection_alive(rabbitmq, link, queue):
     consumer.add(queue)
     fill(link(), queue, numbered(3))
     got = take(consumer, 3)
-    threading.Event().wait(10.0)
+    time.sleep(10.0)  # noqa: TID251 - longer than the heartbeat timeout
     consumer.ack(got)
     assert consumer.gather(10, 0.2) == []
     connection.close()

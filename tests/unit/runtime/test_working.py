@@ -372,7 +372,12 @@ class TestBacklog:
             raise TransportError("lost")
 
         backlog.work.publisher.send = fail
-        backlog.during_write = lambda: "write host0" in backlog.log and lost.wait(10) and threading.Event().wait(0.1)
+
+        def write_slowly():
+            if "write host0" in backlog.log and lost.wait(10):
+                time.sleep(0.1)  # noqa: TID251 - the write outlasts the lost connection
+
+        backlog.during_write = write_slowly
         with pytest.raises(TransportError):
             backlog.work.handle_backlog(0, 1)
         assert backlog.log[-1] == "write host1"

@@ -221,7 +221,7 @@ def test_missed_heartbeats_close_the_connection(heartbeat_pair):
 
 def test_unread_heartbeats_prevent_a_false_timeout(heartbeat_pair):
     """Frames that wait in the socket are read before the heartbeat timeout is checked."""
-    threading.Event().wait(1.0)
+    time.sleep(1.0)  # noqa: TID251 - longer than the heartbeat timeout
     heartbeat_pair.wire.far.sendall(HEARTBEAT)
     assert heartbeat_pair.connection.serve(0.0)
     assert heartbeat_pair.connection.is_open
@@ -245,7 +245,7 @@ def test_no_heartbeat_while_there_is_traffic():
     busy.wire.far.settimeout(1.0)
     while time.monotonic() < stop:
         busy.connection.write(b"d")
-        threading.Event().wait(0.02)
+        time.sleep(0.02)  # noqa: TID251 - the pace of the writes
     assert HEARTBEAT not in busy.wire.far.recv(10_000)
     busy.close()
 

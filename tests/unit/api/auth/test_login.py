@@ -4,6 +4,7 @@ import base64
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from ipaddress import ip_network
@@ -545,7 +546,7 @@ class TestLookups:
     def test_lookup_that_forbids_stale_results_waits_for_a_slow_database(self, monkeypatch):
         monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.0)
         answers = iter(("old", "new"))
-        lookups = LookupCache(lambda _key: threading.Event().wait(0.05) or next(answers))
+        lookups = LookupCache(lambda _key: time.sleep(0.05) or next(answers))  # noqa: TID251 - a slow lookup
         assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
 
     def test_expired_negative_lookup_raises_while_the_database_is_unavailable(self):
