@@ -1,7 +1,7 @@
 ---
 namespace: canopsis
 name: canopsis
-version: 1.2.0
+version: 2.0.0
 description: Deploys Canopsis, with its RabbitMQ and MongoDB, to one host or many
 readme: README.md
 authors: [Canopsis]

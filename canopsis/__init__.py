@@ -1,3 +1,3 @@
 """Canopsis collects the events of monitoring tools and turns them into alarms."""
 
-__version__ = "1.2.0"
+__version__ = "2.0.0"
