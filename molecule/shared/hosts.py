@@ -35,6 +35,12 @@ OPT_OUTS = {"canopsis_tls": False, "canopsis_firewall": False, "canopsis_site_na
 A scenario sets such a variable itself, or lists it in ``test_defaults`` to get the product's default.
 """
 
+MOUNTED_BUNDLE = "/mnt/bundle"
+"""Where a host finds its packages. Copying and unpacking the bundle would take a fifth of every run.
+
+A scenario sets ``test_copies_bundle`` to get the bundle from the controller, as users do.
+"""
+
 PREFIX = "ml"
 NETWORK = "canopsis-molecule"
 WAIT = 60
@@ -184,6 +190,7 @@ def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, pa
         return bundle
     for older in CACHE.glob(f"bundle-{kind}-*.tar"):
         older.unlink()
+        shutil.rmtree(older.with_suffix(".unpacked"), ignore_errors=True)
     settings = pip_settings() | {name: value for name, value in os.environ.items() if name.startswith("SSL_")}
     mounts = {path: path for path in paths_of(settings.values()) if not path.startswith("/etc/ssl/certs")} | trust()
     command = [engine, "run", "--rm", "--network", "host", "--env", "CANOPSIS_REUSE_DOWNLOADS"]
@@ -196,6 +203,19 @@ def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, pa
     run([*command, image, "/source/build-install.sh", "bundle", *packages, *options])
     (CACHE / f"making-{kind}.tar").rename(bundle)
     return bundle
+
+
+@locked("bundle")
+def unpack_bundle(bundle: Path) -> Path:
+    """Return a folder with the files of ``bundle``."""
+    folder = CACHE / bundle.with_suffix(".unpacked").name
+    if not folder.exists():
+        partial = folder.with_suffix(".part")
+        partial.mkdir(exist_ok=True)
+        run(["tar", "--extract", "--no-same-owner", "--file", str(bundle), "--directory", str(partial)])
+        run(["chmod", "--recursive", "a+rX", str(partial)])
+        partial.rename(folder)
+    return folder
 
 
 # --- hosts --------------------------------------------------------------------------------------
@@ -243,7 +263,7 @@ def container_of(scenario: str, host: str) -> str:
     return f"{PREFIX}-{scenario}-{host}"
 
 
-def start_host(engine: str, image: str, scenario: str, host: str) -> int:
+def start_host(engine: str, image: str, scenario: str, host: str, *, packages: Path | None) -> int:
     """Start a fresh container as ``host`` and return the port of its sshd on 127.0.0.1.
 
     A host with ``test_ip`` keeps that address after a reboot, and may change its own addresses and firewall.
@@ -255,6 +275,8 @@ def start_host(engine: str, image: str, scenario: str, host: str) -> int:
     if ip := hosts_of(inventory_of(scenario)).get(host, {}).get("test_ip"):
         network += ["--ip", ip, "--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW"]
     command = [engine, "run", "--detach", *systemd, *network, "--name", name, "--hostname", host]
+    if packages:
+        command += ["--volume", f"{packages}:{MOUNTED_BUNDLE}:ro"]
     # A reboot ends the container. One that was killed stays off.
     run([*command, "--restart", "always", "--publish", "127.0.0.1::22", image, "/lib/systemd/systemd"])
     public = find_key().with_suffix(".pub").read_text()
@@ -281,9 +303,9 @@ def await_ssh(port: int) -> None:
 SSH_OPTIONS = ("-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oLogLevel=ERROR", "-oConnectTimeout=2")
 
 
-def connection(port: int, bundle: Path | None) -> dict[str, Any]:
-    """Return how Ansible reaches a host, and where its packages are."""
-    variables = {
+def connection(port: int) -> dict[str, Any]:
+    """Return how Ansible reaches a host."""
+    return {
         "ansible_host": "127.0.0.1",
         "ansible_port": port,
         "ansible_user": "root",
@@ -292,7 +314,6 @@ def connection(port: int, bundle: Path | None) -> dict[str, Any]:
         "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s -o ServerAliveInterval=10",
         "ansible_ssh_common_args": " ".join(SSH_OPTIONS[:3]),
     }
-    return variables | ({"canopsis_bundle": str(bundle)} if bundle else {})
 
 
 def write(path: Path, text: str) -> None:
@@ -314,9 +335,16 @@ def create(scenario: str, saved_images: dict[str, str] | None = None) -> None:
         run([engine, "network", "create", *(["--subnet", subnet] if subnet else []), f"{NETWORK}-{scenario}"])
     folder = scenario_folder(scenario) / "inventory"
     image_by_host = saved_images or {host: images[release] for host, release in releases.items()}
-    ports = {host: start_host(engine, image, scenario, host) for host, image in image_by_host.items()}
+    copies_bundle = inventory_of(scenario)["canopsis"].get("vars", {}).get("test_copies_bundle", False)
+    ports = {}
+    for host, image in image_by_host.items():
+        packages = None if copies_bundle else unpack_bundle(bundles[releases[host]])
+        ports[host] = start_host(engine, image, scenario, host, packages=packages)
     for host, port in ports.items():
-        variables = connection(port, bundles[releases[host]]) | {"test_pid": first_process(engine, scenario, host)}
+        source = (
+            {"canopsis_bundle": str(bundles[releases[host]])} if copies_bundle else {"canopsis_from": MOUNTED_BUNDLE}
+        )
+        variables = connection(port) | source | {"test_pid": first_process(engine, scenario, host)}
         write(folder / "host_vars" / f"{host}.yml", yaml.safe_dump(variables))
         await_ssh(port)
     secrets = {name: canopsis_secrets.KINDS[kind](os.urandom) for name, kind in all_secrets().items()}

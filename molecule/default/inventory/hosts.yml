@@ -1,6 +1,7 @@
 ---
 canopsis:
   vars:
+    test_copies_bundle: true
     test_subnet: 10.92.0.0/24
     test_defaults: [canopsis_tls, canopsis_firewall, canopsis_site_name]
   children:

@@ -1,5 +1,7 @@
 ---
 canopsis:
+  vars:
+    test_copies_bundle: true
   children:
     mongodb:
       hosts: &hosts

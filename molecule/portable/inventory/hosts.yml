@@ -1,6 +1,7 @@
 ---
 canopsis:
   vars:
+    test_copies_bundle: true
     test_release: el9
   children:
     mongodb:

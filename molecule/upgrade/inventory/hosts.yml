@@ -1,6 +1,7 @@
 ---
 canopsis:
   vars:
+    test_copies_bundle: true
     # The earlier release rejects this variable.
     test_defaults: [canopsis_site_name]
   children:
