@@ -12,6 +12,8 @@ from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
+pytestmark = pytest.mark.long
+
 # The browser viewport of a small phone.
 PHONE = {"viewport": {"width": 390, "height": 664}, "has_touch": True, "is_mobile": True}
 DB_TEAM = ["contact:some-operator", "dba@example.org"]

@@ -13,6 +13,8 @@ from tests.console.console_site import check
 from tests.support.servers import eventually
 from tests.support.web import stored_alarm
 
+pytestmark = pytest.mark.long
+
 WINDOWS = "/api/v1/maintenance-windows"
 END = datetime(2041, 1, 1, tzinfo=UTC)
 LATER = END.timestamp()

@@ -36,6 +36,7 @@ def open_alarms(site: ConsoleSite, group: str, count: int):
     eventually(lambda: site.alarms(f"&search={group}") == count)
 
 
+@pytest.mark.long
 def test_rows_keep_their_position_while_alarms_open_change_and_close(admin, site, group):
     open_alarms(site, group, 3)
     admin.open(f"search={group}")
@@ -55,6 +56,7 @@ def test_rows_keep_their_position_while_alarms_open_change_and_close(admin, site
     expect(admin.row(f"{group}-02")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_an_invalid_search_value_shows_an_error_rather_than_an_outage(admin):
     admin.open("acked=alice")
     expect(admin.page.get_by_role("alert")).to_contain_text("acked: 'alice' is not valid")
@@ -64,6 +66,7 @@ def test_an_invalid_search_value_shows_an_error_rather_than_an_outage(admin):
     expect(admin.page.get_by_role("alert")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_shift_can_be_worked_with_the_keyboard_alone(admin, site, group):
     open_alarms(site, group, SHIFT)
     admin.open(f"search={group}&sort=component")
@@ -81,6 +84,7 @@ def test_a_shift_can_be_worked_with_the_keyboard_alone(admin, site, group):
     eventually(lambda: site.alarms(f"&search={group}&status=4") == 5)
 
 
+@pytest.mark.long
 def test_a_shift_can_be_worked_on_a_phone(browser, site, session, group):
     open_alarms(site, group, SHIFT)
     with visiting(browser, site, storage_state=session, **PHONE) as visitor:
@@ -115,6 +119,7 @@ def test_alarms_with_the_same_timestamp_keep_the_order_of_the_api(admin, site, g
     expect(admin.page.locator(".row")).to_contain_text([alarm["component"] for alarm in listed])
 
 
+@pytest.mark.long
 def test_no_button_moves_when_another_operator_acts(admin, site, group):
     open_alarms(site, group, 1)
     admin.open(f"search={group}")
@@ -127,6 +132,7 @@ def test_no_button_moves_when_another_operator_acts(admin, site, group):
     assert snooze.bounding_box() == before
 
 
+@pytest.mark.long
 def test_a_bulk_action_can_be_undone(admin, site, group):
     open_alarms(site, group, 5)
     admin.open(f"search={group}")
@@ -140,6 +146,7 @@ def test_a_bulk_action_can_be_undone(admin, site, group):
     expect(admin.page.locator(".row .tag")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_rejected_action_shows_which_alarm_failed_and_why(admin, site, group):
     open_alarms(site, group, 2)
     admin.open(f"search={group}&sort=component")
@@ -150,6 +157,7 @@ def test_a_rejected_action_shows_which_alarm_failed_and_why(admin, site, group):
     expect(admin.status_message(f"{group}-00 disk: some-admin acknowledged it already")).to_be_visible()
 
 
+@pytest.mark.long
 def test_search_offers_suggestions_narrows_by_facets_and_is_kept_in_the_url(admin, site):
     page = admin.page
     admin.open()
@@ -189,6 +197,7 @@ def test_search_supports_negation_and_wildcards(admin, site, group):
     expect(search).to_have_value(f"host:{group}-* -state:warning -{group}-01 from:-1h")
 
 
+@pytest.mark.long
 def test_shortcuts_act_on_the_selected_row_and_not_on_an_open_menu(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
@@ -199,6 +208,7 @@ def test_shortcuts_act_on_the_selected_row_and_not_on_an_open_menu(admin):
     expect(menu).not_to_have_attribute("open", "")
 
 
+@pytest.mark.long
 def test_alarm_details_load_the_full_history_without_duplicates(admin, site, group):
     open_alarms(site, group, 1)
     for turn in range(60):
@@ -217,6 +227,7 @@ def test_alarm_details_load_the_full_history_without_duplicates(admin, site, gro
     assert texts[-1] == "disk is full"
 
 
+@pytest.mark.long
 def test_shortcuts_work_while_the_code_of_the_details_is_loading(admin, site, group):
     open_alarms(site, group, 1)
     page, held = admin.page, []
@@ -235,6 +246,7 @@ def test_shortcuts_work_while_the_code_of_the_details_is_loading(admin, site, gr
     expect(page.locator(".steps")).to_contain_text("disk ordered")
 
 
+@pytest.mark.long
 def test_code_that_fails_to_load_is_reported_and_loaded_again(browser, site, session):
     with visiting(browser, site, strict=False, storage_state=session) as visitor:
         page, modules = visitor.page, re.compile(r"/(alarms/detail|maintenance/quick)\.js$")
@@ -251,6 +263,7 @@ def test_code_that_fails_to_load_is_reported_and_loaded_again(browser, site, ses
         expect(page.get_by_role("dialog", name="Maintenance")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_comment_and_a_ticket_are_seen_in_the_row(admin, site, group):
     open_alarms(site, group, 1)
     admin.open(f"search={group}")
@@ -318,6 +331,7 @@ def test_the_console_and_the_api_parse_search_text_into_the_same_filters(admin):
     assert parsed_filters == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
 
 
+@pytest.mark.long
 def test_counts_include_pending_alarms_and_exclude_those_that_left_the_list(admin, site, group):
     page, chosen = admin.page, admin.page.get_by_role("toolbar")
     open_alarms(site, group, 1)
@@ -338,6 +352,7 @@ def test_counts_include_pending_alarms_and_exclude_those_that_left_the_list(admi
     expect(chosen).to_have_count(0)
 
 
+@pytest.mark.long
 def test_select_all_takes_every_matching_alarm_or_none_while_they_load(admin, site, group):
     open_alarms(site, group, 101)
     later = re.compile(r"/alarms\?.*after=")
@@ -380,6 +395,7 @@ def test_a_new_alarm_appears_at_once_unless_the_pointer_is_in_the_list(admin, si
     expect(page.locator(".row")).to_have_count(3)
 
 
+@pytest.mark.long
 def test_the_recently_resolved_view_lists_a_days_old_alarm_with_its_worst_state(admin, site, group):
     began = time.time() - 3 * 86_400
     site.send(check(group, 1, timestamp=began), check(group, 2, timestamp=began + 60), check(group, 0))
@@ -406,6 +422,7 @@ def list_acknowledged(site, group):
     return [alarm["component"].removeprefix(f"{group}-") for alarm in alarms]
 
 
+@pytest.mark.long
 def test_a_shortcut_acts_on_the_open_details_and_asks_if_others_are_selected(admin, site, group):
     page = admin.page
     open_alarms(site, group, 3)
@@ -427,6 +444,7 @@ def test_a_shortcut_acts_on_the_open_details_and_asks_if_others_are_selected(adm
     eventually(lambda: list_acknowledged(site, group) == ["00", "02"])
 
 
+@pytest.mark.long
 def test_details_stay_live_and_take_shortcuts_outside_the_search(admin, site, group):
     open_alarms(site, group, 1)
     admin.open(f"search={group}&state=2")
@@ -459,6 +477,7 @@ def test_u_undoes_on_the_overview(admin, site, group):
     eventually(lambda: list_acknowledged(site, group) == [])
 
 
+@pytest.mark.long
 def test_a_snooze_is_replaced_after_the_dialog_has_named_it(admin, site, group):
     open_alarms(site, group, 1)
     site.send(check(f"{group}-00", 2) | {"event_type": "snooze", "author": "another", "duration": 86_400})

@@ -1,9 +1,12 @@
 """The alerts in an alarm's details, and resolving them."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.console.console_site import check
 from tests.support.servers import eventually
+
+pytestmark = pytest.mark.long
 
 
 def test_an_operator_acknowledges_one_alert_resolves_another_and_then_the_alarm(admin, site):

@@ -10,6 +10,8 @@ from canopsis.store import change_feed, notifications
 from tests.console.console_site import check
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def name(site):

@@ -20,6 +20,8 @@ from tests.console.browser import PHONE, visiting
 from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 PATH = "/api/v1/business-services"
 CLOSED_MONTH = "2026-06"
 CATEGORIES = {"up": "Up", "down": "Down", "excused": "Excused", "no_data": "No data"}

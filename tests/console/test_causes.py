@@ -13,6 +13,8 @@ from tests.console.browser import PHONE, Visitor, visiting
 from tests.console.console_site import ConsoleSite, check, running
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 NOTICES = """window.notices = [];
 window.Notification = class { static permission = "granted"; static async requestPermission() {}
   constructor(title) { notices.push(title.trim()); } };"""
@@ -232,7 +234,6 @@ def network(state: int, switches: int, hosts: int) -> list[dict[str, Any]]:
     return events
 
 
-@pytest.mark.long
 def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser, tmp_path, server_pool):
     with running(tmp_path, server_pool) as site, visiting(browser, site) as visitor:
         site.send(*network(0, 6, 300), check("mail1", 1))

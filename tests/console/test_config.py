@@ -24,6 +24,7 @@ def _tidy(site):
         site.web.call("DELETE", path)
 
 
+@pytest.mark.long
 def test_a_file_is_planned_applied_and_exported(admin, site):
     site.web.call("PUT", TABLE, body={"rows": {"web1": {"team": "ops"}}})
     page = admin.page

@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 from tests.console.browser import visiting
 from tests.console.console_site import check, running
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):

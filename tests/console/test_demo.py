@@ -18,6 +18,8 @@ from tests.support.mcp_client import Assistant
 from tests.support.servers import eventually
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 INTERNAL_WORDS = re.compile(
     r'[{\[]\s*"|\b(components?|resources?|entity|entities|stateinc|rev|counts)\b|alarm:team|contact:|rota:',
     re.IGNORECASE,

@@ -14,6 +14,8 @@ from tests.console.browser import visiting
 from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 REAL_RULE = {"id": "real", "pattern": {"state": 2}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1:9/"}}
 
 

@@ -2,11 +2,14 @@
 
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.console.browser import visiting
 from tests.console.console_site import serving
 from tests.support.disk_shortage import LOW, report_free_space
+
+pytestmark = pytest.mark.long
 
 
 def test_the_overview_and_the_status_screen_name_the_member_that_is_short_of_space(browser, tmp_path, server_pool):

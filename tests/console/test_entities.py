@@ -23,6 +23,7 @@ def choose(dialog, text, encoding="utf-8"):
     dialog.get_by_role("button", name="Show the changes").click()
 
 
+@pytest.mark.long
 def test_an_entity_file_is_previewed_imported_and_exported(admin, site):
     page = admin.page
     admin.open("screen=entities&search=facts-")
@@ -52,6 +53,7 @@ def test_an_entity_file_is_previewed_imported_and_exported(admin, site):
     assert download.value.path().read_text().splitlines()[1:] == ["facts-b,,true,facts-db,,,,12,lyon,"]
 
 
+@pytest.mark.long
 def test_the_host_column_is_chosen_and_bad_rows_are_skipped(admin, site):
     page = admin.page
     admin.open("screen=entities&search=facts-")
@@ -99,6 +101,7 @@ def test_host_parents_can_be_imported_from_nagios_object_definitions(admin, site
     assert site.web.get(PATH + "a").json["data"][0]["parents"] == ["component:facts-sw"]
 
 
+@pytest.mark.long
 def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
     page = admin.page
     admin.open("screen=entities&search=facts-")

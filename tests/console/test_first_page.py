@@ -12,6 +12,8 @@ from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def site(tmp_path_factory, server_pool):

@@ -22,6 +22,7 @@ def filling(site):
     site.db[forecasts.COLLECTION].delete_many({})
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("filling")
 def test_the_status_screen_says_what_runs_out_first(admin):
     admin.open("screen=status")

@@ -20,6 +20,8 @@ from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import key_of
 from tests.unit.formats.test_snmp import ACME, MIB, SMI
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):

@@ -14,6 +14,8 @@ from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 SUBSCRIBER = "customer@example.org"
 
 

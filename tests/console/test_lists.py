@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.console.console_site import check
@@ -45,6 +46,7 @@ def test_the_status_shows_how_fast_engines_work(admin, site):
     expect(admin.page.locator("figure", has_text="host9/Engine_worker: cps_evt_per_sec")).to_contain_text("120 evt/s")
 
 
+@pytest.mark.long
 def test_the_event_list_hides_engine_events_by_default(admin, site):
     eventually(lambda: site.web.get("/api/v1/events?connector=Engine").json["data"])
     admin.open("search=host01")
@@ -59,6 +61,7 @@ def test_the_rights_of_the_shipped_roles_are_shown(admin):
     expect(admin.page.locator(".shipped").get_by_role("cell", name="alarms:act")).to_be_visible()
 
 
+@pytest.mark.long
 def test_emptying_the_scope_in_the_form_makes_the_role_cover_nothing(admin, site):
     role = {"id": "emptied", "rights": ["alarms:read"], "perimeter": ["db*"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201

@@ -63,6 +63,7 @@ def await_shop(site, state):
     eventually(lambda: (site.web.get(SHOP).json["data"][0]["health"] or {}).get("state") == state)
 
 
+@pytest.mark.main_path
 def test_a_dead_switch_gives_one_alarm_row_one_page_and_one_outage(browser, site, mails):
     # The period spans midnight, so the outage is within it at any time of day.
     today = datetime.now(UTC).date()
@@ -111,6 +112,7 @@ def test_a_dead_switch_gives_one_alarm_row_one_page_and_one_outage(browser, site
         expect(page.get_by_role("complementary", name="Details")).to_contain_text("Outages 1")
 
 
+@pytest.mark.main_path
 @pytest.mark.full
 def test_a_user_with_a_scope_sees_only_the_alarms_within_it(browser, site):
     role = {"id": "dba", "rights": ["alarms:read"], "perimeter": ["db*"]}

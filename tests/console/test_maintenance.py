@@ -41,6 +41,7 @@ def day(page, name):
     return page.locator(f'[data-day="{name}"]')
 
 
+@pytest.mark.long
 def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     preview = dialog.get_by_label("Preview")
@@ -82,6 +83,7 @@ def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     assert admin.accessibility_violations() == []
 
 
+@pytest.mark.long
 def test_the_last_day_of_a_month_with_thousands_of_periods_is_shown(admin, site):
     for number in range(9):
         many = window(f"many{number}", "2041-02-01T00:00", "2041-02-01T00:30", rrule="FREQ=HOURLY")
@@ -93,6 +95,7 @@ def test_the_last_day_of_a_month_with_thousands_of_periods_is_shown(admin, site)
     expect(page.locator(".track i")).to_have_count(9 * 24)
 
 
+@pytest.mark.long
 def test_a_window_created_from_selected_alarms_can_be_commented_ended_and_deleted(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("component=sql1&resource=journal")
@@ -129,6 +132,7 @@ def test_a_window_created_from_selected_alarms_can_be_commented_ended_and_delete
     assert stored(site) == []
 
 
+@pytest.mark.long
 def test_a_calendar_file_is_previewed_imported_and_exported(admin, site):
     event = "UID:carrier-7\nSUMMARY:Carrier works\nDTSTART:20410305T010000\nDTEND:20410305T030000"
     content = f"BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n"
@@ -150,6 +154,7 @@ def test_a_calendar_file_is_previewed_imported_and_exported(admin, site):
     expect(dialog.get_by_label("Preview")).to_contain_text("Unchanged: 1")
 
 
+@pytest.mark.long
 def test_maintenance_started_from_a_host_page_can_be_undone(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=entities&item=component:sql1")
@@ -176,6 +181,7 @@ def test_a_reader_sees_windows_and_is_offered_no_change(browser, site):
         expect(page.get_by_role("button", name=re.compile("Plan|Edit|Delete|Comment"))).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
     assert site.web.post(WINDOWS, window("fibre", "2041-03-12T09:00", "2041-03-12T11:30")).status == 201
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
@@ -193,6 +199,7 @@ def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
         assert page.get_by_role("dialog").evaluate("box => box.scrollWidth <= box.clientWidth")
 
 
+@pytest.mark.long
 def test_a_window_condition_accepts_an_info_column_name_and_the_preview_uses_its_time_zone(admin, site):
     assert site.web.post("/api/v1/entities", {"component": "in-brest", "infos": {"port": "brest"}}).status == 201
     page, dialog = admin.page, admin.page.get_by_role("dialog")
@@ -212,6 +219,7 @@ def test_a_window_condition_accepts_an_info_column_name_and_the_preview_uses_its
     site.web.call("DELETE", "/api/v1/entities/component:in-brest")
 
 
+@pytest.mark.long
 def test_one_occurrence_or_all_later_ones_are_changed_without_the_earlier_ones(admin, site):
     weekly = window("w", "2041-03-05T09:00", "2041-03-05T10:00", rrule="FREQ=WEEKLY", reason="Patches")
     assert site.web.post(WINDOWS, weekly).status == 201
@@ -239,6 +247,7 @@ def test_one_occurrence_or_all_later_ones_are_changed_without_the_earlier_ones(a
     expect(day(page, "2041-03-19").locator(".period")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_form_warns_before_it_ends_the_running_period(admin, site):
     assert site.web.post(WINDOWS, window("w", "2025-01-01T09:00", "2041-03-05T10:00")).status == 201
     dialog = admin.page.get_by_role("dialog")

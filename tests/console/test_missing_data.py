@@ -8,6 +8,8 @@ from playwright.sync_api import Route, expect
 from tests.console.browser import PHONE, SCREENS, visiting
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 CLAIM = re.compile(
     r"(?<![\w:.,/-])0(?![\w:.,/-])|\d\s?%|No data|no points"
     r"|^(?:No|Nothing|Nobody|There is no|Not set|You are not)\b.*\.",

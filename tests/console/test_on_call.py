@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 from tests.console.browser import visiting
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 API = "/api/v1"
 MARCH = "screen=on-call&item=duty-ops&day=2041-03-27"
 """Clocks in Paris skip an hour on the 31st."""

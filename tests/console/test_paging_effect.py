@@ -42,6 +42,7 @@ def stored(site, path):
     return site.web.get(path).json["data"][0]
 
 
+@pytest.mark.long
 def test_a_rule_that_stops_a_teams_pages_is_saved_only_after_a_confirmation(admin, site):
     page, form = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=notification-rules&item=effect-web")
@@ -70,6 +71,7 @@ def test_a_rule_that_stops_a_teams_pages_is_saved_only_after_a_confirmation(admi
     assert stored(site, RULE)["pattern"] == {"tags": "route=shop"}
 
 
+@pytest.mark.long
 def test_a_rota_shows_its_new_gaps_on_a_phone(browser, site, session):
     with visiting(browser, site, storage_state=session, **PHONE) as visitor:
         page, form = visitor.page, visitor.page.get_by_role("dialog")

@@ -8,6 +8,8 @@ from canopsis.store.access.users import User
 from tests.console.browser import visiting
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 API = "/api/v1"
 ROTA = {"id": "crew", "name": "Crew", "members": ["crew-bo"], "start": "2020-01-06T09:00"}
 

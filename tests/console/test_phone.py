@@ -8,6 +8,8 @@ from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.servers import eventually
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 HEIGHT = PHONE["viewport"]["height"]
 
 

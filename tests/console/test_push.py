@@ -27,6 +27,8 @@ from tests.support.receiver import Receiver
 from tests.support.servers import HOST, eventually
 from tests.support.web import PASSWORD
 
+pytestmark = pytest.mark.long
+
 TAP_ACKNOWLEDGE = """async () => {
   const [notification] = await registration.getNotifications();
   const event = new NotificationEvent("notificationclick", { notification, action: "ack" });

@@ -28,6 +28,7 @@ def _removed(site):
     site.web.call("DELETE", f"/api/v1/receivers/{NAME}")
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("_removed")
 @pytest.mark.parametrize("language", WORDS)
 def test_a_receiver_is_made_changed_and_tested(browser, site, session, language):

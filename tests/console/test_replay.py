@@ -7,6 +7,8 @@ from tests.console.browser import visiting
 from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 RULE = {"kind": "notification-rule", "id": "critical", "pattern": {"state": 2}, "after": 0, "to": ["contact:ann"]}
 DRAFT = "{kind: notification-rule, id: critical, pattern: {state: 2, component: web1}, after: 0, to: ['contact:bob']}"
 

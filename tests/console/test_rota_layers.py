@@ -32,6 +32,7 @@ def _rota(site):
         site.web.call("DELETE", f"{API}/{path}")
 
 
+@pytest.mark.long
 def test_a_member_and_a_layer_in_another_zone_are_added_and_shown_in_the_readers_zone(admin):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=on-call&item=layer-ops")
@@ -73,6 +74,7 @@ def test_a_team_gets_a_second_rota(admin, site):
     expect(page.get_by_role("row", name="layer")).to_contain_text("Operations, Late")
 
 
+@pytest.mark.long
 def test_a_shift_is_handed_over_from_my_paging(browser, site):
     with visiting(browser, site) as operator:
         page, dialog = operator.page, operator.page.get_by_role("dialog")
@@ -89,6 +91,7 @@ def test_a_shift_is_handed_over_from_my_paging(browser, site):
         expect(own_shift).to_contain_text("You are not on call.")
 
 
+@pytest.mark.long
 def test_a_stand_in_who_is_away_is_warned_of_and_not_said_to_stand_in(admin, site):
     stop = f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT09:00}"
     assert site.web.post(f"{API}/absences", {"contact": "layer-cy", "stop": f"{stop}:00Z"}, "admin").status == 200
@@ -104,6 +107,7 @@ def test_a_stand_in_who_is_away_is_warned_of_and_not_said_to_stand_in(admin, sit
     expect(page.locator(".absences")).not_to_contain_text("stands in")
 
 
+@pytest.mark.long
 def test_the_rule_form_asks_for_a_delay_only_where_it_applies_and_takes_hours(admin, site):
     rule = {"id": "layer-nights", "pattern": {"component": "layer"}, "to": ["rota:layer-ops"], "on": ["assign"]}
     assert site.web.post(f"{API}/notification-rules", rule | {"after": "10m"}, "admin").status == 201

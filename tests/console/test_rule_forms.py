@@ -66,6 +66,7 @@ UNTOUCHED = """async ([path, id]) => {
 """JavaScript that returns what the form would submit for an unedited rule."""
 
 
+@pytest.mark.long
 def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):
     admin.open("screen=event-filters")
     expect(admin.page.get_by_role("button", name="New")).to_be_visible()
@@ -97,6 +98,7 @@ def test_wildcard_and_word_conditions_appear_as_form_rows(admin, site):
     site.web.call("DELETE", f"{FILTERS}/wild")
 
 
+@pytest.mark.long
 def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     site.send(check("lab1", 2, output="too hot"))
     eventually(lambda: site.web.get("/api/v1/events?component=lab1").json["total"])
@@ -139,6 +141,7 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     expect(page.get_by_role("button", name="lab")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_delay_rule_form_saves_a_night_schedule_in_another_time_zone(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=delay-rules")
@@ -176,6 +179,7 @@ def test_the_delay_rule_form_saves_a_night_schedule_in_another_time_zone(admin, 
     assert (rule["start"], rule["rrule"]) == ("2041-01-05T03:00:00Z", "FREQ=WEEKLY;BYDAY=FR,SA;UNTIL=20410630")
 
 
+@pytest.mark.long
 def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=heartbeats")
@@ -192,6 +196,7 @@ def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
     site.web.call("DELETE", "/api/v1/heartbeats/nightly-dump")
 
 
+@pytest.mark.long
 def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=heartbeats")
@@ -213,6 +218,7 @@ def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
     site.web.call("DELETE", "/api/v1/heartbeats/invoices")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.long), "fr"])
 def test_the_notification_rule_form_shows_validation_errors(browser, site, session, language):
     words = {"en": ("New", "Save"), "fr": ("Nouveau", "Enregistrer")}[language]
@@ -249,6 +255,7 @@ def test_the_notification_rule_form_shows_validation_errors(browser, site, sessi
     site.web.call("DELETE", f"{NOTIFICATIONS}/team")
 
 
+@pytest.mark.long
 def test_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin, site):
     dialog = admin.page.get_by_role("dialog")
     admin.open("screen=mail-servers")
@@ -285,6 +292,7 @@ def test_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
     assert dialog.get_by_role("alert").count() == 1
 
 
+@pytest.mark.long
 def test_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
     old = {"id": "ahead", "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}}
     rules.put(site.db, rules.RuleUpdate("event-filter", old))
@@ -304,6 +312,7 @@ def test_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
     site.web.call("DELETE", f"{FILTERS}/ahead")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("language", ["en", "fr"])
 def test_a_final_rule_and_an_otherwise_rule_are_made_in_the_form(browser, site, session, language):
     new, save, skipped, otherwise = {

@@ -18,6 +18,8 @@ from tests.support.job_services import Awx
 from tests.support.servers import eventually
 from tests.support.services import serving
 
+pytestmark = pytest.mark.long
+
 MANUAL = (ROOT / "docs/runbooks.md").read_text()
 RUNBOOK, AUTOMATIC = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)[:2]
 APPLY, FOLLOW, ARM = re.findall(r"```sh\n(.*?)```", MANUAL, re.DOTALL)[:3]

@@ -13,6 +13,8 @@ from tests.console.browser import PHONE, visiting
 from tests.console.console_site import check, running
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, server_pool):

@@ -39,6 +39,7 @@ def test_everyday_screens_come_first_and_the_others_share_one_tab(visitor):
     assert visitor.page.url.endswith("?screen=receivers")
 
 
+@pytest.mark.long
 def test_alarm_details_pass_the_accessibility_check(visitor):
     visitor.open("search=connections")
     visitor.row("connections").click()
@@ -49,6 +50,7 @@ def test_alarm_details_pass_the_accessibility_check(visitor):
     assert visitor.accessibility_violations() == []
 
 
+@pytest.mark.long
 def test_the_login_page_passes_the_accessibility_check(browser, site):
     with visiting(browser, site) as visitor:
         visitor.open()

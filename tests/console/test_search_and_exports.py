@@ -12,6 +12,8 @@ from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.checkout import ROOT
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 API = "/api/v1"
 OUTPUT = 'nginx is not running: unit="web front" at -5 °C'
 LONG = "eu-west-3-production-customer-billing-postgres-0042.example.org"

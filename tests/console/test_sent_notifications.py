@@ -59,6 +59,7 @@ def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, ro
         visitor.take_picture(f"digest-{language}")
 
 
+@pytest.mark.long
 def test_only_a_failed_message_can_be_retried(browser, site, session, room):
     sent = site.db.notifications.find_one({"receiver": room, "state": "sent"})
     site.db.notifications.insert_one(sent | {"_id": f"{room}-failed", "state": "failed"})
@@ -69,6 +70,7 @@ def test_only_a_failed_message_can_be_retried(browser, site, session, room):
             expect(visitor.page.get_by_role("button", name="Retry")).to_have_count(buttons)
 
 
+@pytest.mark.long
 def test_a_scoped_user_sees_their_own_messages_but_no_digest(browser, site, room):
     role = {"id": room, "rights": ["alarms:read", "notifications:read"], "perimeter": [f"{room}-a"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201

@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 
 from canopsis.store import entities
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def dead_poller(site):

@@ -43,6 +43,7 @@ def pods(site):
     eventually(lambda: site.alarms(f"&search={prefix}") == 0)
 
 
+@pytest.mark.long
 def test_a_group_is_one_line_with_a_title_while_any_member_fires(browser, site, session, pods):
     prefix = pods[0][:9]
     with visiting(browser, site, storage_state=session, **LAPTOP) as visitor:
@@ -73,6 +74,7 @@ def test_a_group_is_one_line_with_a_title_while_any_member_fires(browser, site, 
         visitor.take_picture("similar-alerts-overview")
 
 
+@pytest.mark.long
 def test_the_title_fits_a_phone_in_french(browser, site, session, pods):
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
         visitor.open(f"search={pods[0][:9]}")

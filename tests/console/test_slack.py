@@ -11,6 +11,8 @@ from tests.console.console_site import WITH_SENDER, running
 from tests.support.servers import eventually
 from tests.support.slack import APP_TOKEN, BOT_TOKEN, CHANNEL_ID, Workspace
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def slack():

@@ -2,10 +2,13 @@
 
 import json
 
+import pytest
 from playwright.sync_api import expect
 
 from canopsis.ops.wait import until
 from tests.console.console_site import check
+
+pytestmark = pytest.mark.long
 
 
 def test_a_rejected_failure_is_shown_with_its_reason_and_leads_to_the_alarm(site, admin, canopsis):

@@ -15,6 +15,8 @@ from tests.console.test_holidays import choose_file
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
+pytestmark = pytest.mark.long
+
 SERVICES = [{"business_service": "shop", "name": "Store"}, {"business_service": "wiki", "name": "Help"}]
 LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" width="90" height="30"><circle cx="45" cy="15" r="15"/></svg>'
 

@@ -35,6 +35,7 @@ def test_eight_tabs_on_plain_http_are_live_each_with_its_own_search(browser, sit
             tab.await_live()
 
 
+@pytest.mark.long
 def test_a_browser_without_shared_workers_still_gets_live_updates(admin, site):
     name = f"tab{uuid.uuid4().hex[:8]}x"
     admin.page.add_init_script("delete window.SharedWorker")

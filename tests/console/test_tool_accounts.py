@@ -1,5 +1,6 @@
 """The console lists the tools to narrow, names those that a login cuts off, and shows posts with a revoked key."""
 
+import pytest
 from playwright.sync_api import expect
 
 from canopsis.api.auth.providers.authkey import digest
@@ -8,6 +9,8 @@ from canopsis.store.access import key_sources, tools, users
 from canopsis.store.access.users import AuthKey, User
 from tests.console.console_site import check
 from tests.support.servers import eventually
+
+pytestmark = pytest.mark.long
 
 
 def test_one_action_narrows_the_keys_that_an_upgrade_has_moved(site, admin):

@@ -26,6 +26,7 @@ def banner(visitor):
     return visitor.page.get_by_role("link", name="Nobody was notified of 1 alarm.")
 
 
+@pytest.mark.long
 def test_the_unnotified_badge_and_banner_update_live(admin, set_mark):
     admin.open("search=host0")
     admin.await_live()
@@ -59,6 +60,7 @@ def test_the_wall_board_shows_the_banner(admin, set_mark):
     expect(banner(admin)).to_be_visible()
 
 
+@pytest.mark.long
 def test_the_unnotified_badge_fits_on_a_phone_in_french(browser, site, session, set_mark):
     set_mark("unknown")
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:

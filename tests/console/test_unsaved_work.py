@@ -43,6 +43,7 @@ def save(dialog):
     dialog.get_by_role("button", name="Save").click()
 
 
+@pytest.mark.long
 def test_somebody_elses_edit_is_merged_into_the_form(admin, site):
     admin.open(DETAILS)
     dialog = edit(admin)
@@ -60,6 +61,7 @@ def test_somebody_elses_edit_is_merged_into_the_form(admin, site):
     assert (saved["description"], saved["sender"], saved["timeout"]) == ("mine", "theirs@example.org", 9)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("entity")
 def test_two_people_change_different_infos_of_a_host(admin, site):
     admin.open("screen=entities&item=component:remarked")
@@ -74,6 +76,7 @@ def test_two_people_change_different_infos_of_a_host(admin, site):
     assert site.web.get(ENTITY).json["data"][0]["infos"] == {"rack": 2, "room": "b"}
 
 
+@pytest.mark.long
 def test_a_form_survives_a_reload_without_its_password_until_it_is_cancelled(admin):
     admin.open(DETAILS)
     dialog = edit(admin)
@@ -88,6 +91,7 @@ def test_a_form_survives_a_reload_without_its_password_until_it_is_cancelled(adm
     expect(edit(admin).get_by_label("Description")).to_have_value("old")
 
 
+@pytest.mark.long
 def test_a_form_survives_an_expired_session(browser, site):
     # The browser logs the 401.
     with visiting(browser, site, strict=False) as visitor:
@@ -106,6 +110,7 @@ def test_a_form_survives_an_expired_session(browser, site):
     assert site.web.get(SERVER, "admin").json["data"][0]["description"] == "typed before lunch"
 
 
+@pytest.mark.long
 def test_a_comment_is_restored_only_for_its_own_alarm(admin, site):
     site.send(check("drafted-1", 2), check("drafted-2", 2))
     eventually(lambda: site.alarms("&search=drafted") == 2)
@@ -122,6 +127,7 @@ def test_a_comment_is_restored_only_for_its_own_alarm(admin, site):
     eventually(lambda: site.alarms("&search=drafted") == 0)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("entity")
 def test_a_double_click_comments_once(admin, site):
     admin.open("screen=entities&item=component:remarked")

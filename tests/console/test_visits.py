@@ -3,6 +3,7 @@
 import re
 import uuid
 
+import pytest
 from playwright.sync_api import expect
 
 from canopsis.api.auth.passwords import hash_password
@@ -24,6 +25,7 @@ def add_newcomer(site: ConsoleSite) -> str:
     return name
 
 
+@pytest.mark.long
 def test_a_first_visit_shows_how_to_send_an_event_and_updates_when_it_arrives(browser, site):
     name = add_newcomer(site)
     site.send(check(f"{name}-tried", 2, connector="canopsis", connector_name="smoke"))
@@ -38,6 +40,7 @@ def test_a_first_visit_shows_how_to_send_an_event_and_updates_when_it_arrives(br
         expect(visitor.page.get_by_role("heading", name="No alarms yet")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_console_works_under_a_reverse_proxy_path_prefix(browser, site):
     with proxied(HOST, site.web.port, site.stream.port) as url, visiting(browser, site) as visitor:
         visitor.page.goto(url)
@@ -51,6 +54,7 @@ def test_the_console_works_under_a_reverse_proxy_path_prefix(browser, site):
         assert visitor.page.url.startswith(f"{url}console?")
 
 
+@pytest.mark.long
 def test_alarms_are_handled_on_a_phone(browser, site, session):
     with visiting(browser, site, storage_state=session, **PHONE) as visitor:
         visitor.open("search=host0&sort=component")
@@ -91,6 +95,7 @@ def test_the_wall_board_shows_alarms_without_controls(admin, site):
     site.send(check(name, 0))
 
 
+@pytest.mark.long
 def test_a_view_can_be_saved_reopened_exported_and_imported(admin, tmp_path):
     admin.open("state=2&columns=component,state:20&sort=component")
     expect(admin.row("host01")).to_be_visible()
@@ -119,6 +124,7 @@ def test_a_view_can_be_saved_reopened_exported_and_imported(admin, tmp_path):
     expect(admin.status_message("1 view imported")).to_be_visible()
 
 
+@pytest.mark.long
 def test_columns_are_made_wider_and_moved(admin):
     admin.open("search=host01&columns=component,state,output")
     expect(admin.row("host01")).to_be_visible()
@@ -139,6 +145,7 @@ def test_columns_are_made_wider_and_moved(admin):
     expect(admin.page.get_by_role("columnheader").nth(1)).to_have_text("State")
 
 
+@pytest.mark.long
 def test_the_handover_report_lists_open_alarms(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()

@@ -13,6 +13,8 @@ from tests.console.browser import PHONE, visiting
 from tests.console.console_site import check
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 RULE = "/api/v1/notification-rules/why-ops"
 STEPS = [{"after": "15m", "to": ["rota:why-ops/2", "why-chat"]}]
 HOOK = {"notifier": "webhook", "settings": {"url": "http://127.0.0.1/"}}

@@ -26,7 +26,7 @@ def main(arguments, units):
     all_names = [unit.name for unit in units]
     selected = []
     for pattern in options.names or ["*"]:
-        matches = [name for name in all_names if fnmatch(name, pattern) or name.startswith(f"{pattern.rstrip('/')}/")]
+        matches = _find_matches(pattern, all_names)
         if not matches:
             nearest = ", ".join(get_close_matches(pattern, all_names, cutoff=0))
             parser.error(f"there is no unit {pattern}. The nearest names are {nearest}; --list --again shows all")
@@ -43,6 +43,13 @@ def main(arguments, units):
         run.run(options.minutes * 60)
     run.print_summary()
     return 0 if run.is_complete else 1
+
+
+def _find_matches(pattern, names):
+    """Return the unit of that name, or else those in that folder, or else those that match the pattern."""
+    if pattern in names:
+        return [pattern]
+    return [name for name in names if name.startswith(f"{pattern.rstrip('/')}/") or fnmatch(name, pattern)]
 
 
 if __name__ == "__main__":

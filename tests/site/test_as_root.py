@@ -45,6 +45,7 @@ def test_commands_of_root_run_as_the_user_of_the_site(site):
     test_the_prefix_belongs_to_the_user_of_the_site(site)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("verb", [("fetch", "canopsis"), ("install", "canopsis"), ("bundle", "--output")])
 def test_package_commands_run_by_root_keep_files_owned_by_the_site_user(site, tmp_path, verb):
     site.build(*verb, *([str(tmp_path / "bundle.tar"), "collectd-libs"] if verb[0] == "bundle" else []))

@@ -46,6 +46,7 @@ def test_collectd_reports_plausible_metrics_for_this_host(steady, word, low, hig
     assert low <= value <= high
 
 
+@pytest.mark.long
 def test_reported_memory_matches_the_memory_of_this_host(steady):
     listed_series = eventually(lambda: series(steady, "memory"), 120, "collectd's memory is listed")
     total = sum(
@@ -55,6 +56,7 @@ def test_reported_memory_matches_the_memory_of_this_host(steady):
     assert 0.5 * real < total < 1.5 * real
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_engines_report_their_own_metrics(steady, engine):
     entity = f"resource:{HOST}/Engine_{engine}"

@@ -64,6 +64,7 @@ def alert_about(subscriber: Subscriber, resource: str) -> dict[str, Any]:
     return matching_alert
 
 
+@pytest.mark.main_path
 def test_a_check_opens_an_alarm_closes_it_and_it_is_resolved(steady, subscriber):
     resource = f"load-{uuid.uuid4().hex[:6]}"
     assert "CRITICAL" in check(steady, resource, *_CRITICAL)

@@ -44,6 +44,7 @@ def test_generated_days_keep_the_guarantee(summary):
     assert summary.violations == {}, "replay one with: python -m tests.paging_simulator --days 1 --seed SEED"
 
 
+@pytest.mark.main_path
 @pytest.mark.full
 def test_days_that_once_broke_the_guarantee_keep_it():
     seeds = [646, 662, 1223, 1498, 2801, 3808, 4476, 5101, 5595, 6127, 6157, 7937, 8003]
@@ -87,21 +88,21 @@ def test_days_with_automatic_repairs_keep_the_guarantee():
     assert summary.violations == {}
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_days_with_alerts_keep_the_guarantee():
     summary = run_days(range(alerts.FIRST_SEED, alerts.FIRST_SEED + 100))
     assert set(summary.operations) >= ALERT_INCIDENTS | {"SourceAck", "WorkerRestart", "changestate", "resolve"}
     assert summary.violations == {}
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_days_with_groups_silences_and_actions_from_pages_keep_the_guarantee():
     summary = run_days(range(groups.FIRST_SEED, groups.FIRST_SEED + 60))
     assert set(summary.operations) >= GROUP_INCIDENTS
     assert summary.violations == {}
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("first_seed", [250, groups.FIRST_SEED])
 def test_without_hints_and_timers_each_page_comes_within_70_seconds(first_seed):
     summary = run_days(range(first_seed, first_seed + 25), "sweep_only")

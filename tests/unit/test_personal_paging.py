@@ -162,6 +162,7 @@ def test_the_oracle_finds_an_acknowledgement_that_did_not_expire():
     assert "silence" in {reported_violation.kind for reported_violation in check_day(expiring, simulate(day))}
 
 
+@pytest.mark.main_path
 @pytest.mark.full
 def test_generated_days_keep_the_guarantee():
     summary = run_days(range(FIRST_SEED, FIRST_SEED + 40))

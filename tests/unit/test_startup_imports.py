@@ -7,6 +7,8 @@ import pytest
 
 from tests.support.checkout import ROOT
 
+pytestmark = pytest.mark.long
+
 DRIVERS = {"pymongo", "kombu"}
 MIGRATIONS = "canopsis.store.migrations"
 RULES = {"re2", "minijinja"}
@@ -37,7 +39,6 @@ PROGRAMS = {
 }
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_a_program_starts_without_the_large_modules_that_it_does_not_need(program):
     code, needed = PROGRAMS[program]

@@ -195,6 +195,7 @@ def test_removing_the_last_role_or_scope_entry_leaves_no_rights(web, site_db, me
     eventually(lambda: list_alarms().status == 403)
 
 
+@pytest.mark.main_path
 def test_a_scope_by_entity_fields_applies_to_every_list_and_follows_entity_changes(web, site_db):
     role = {"rights": ["*:read"], "facts": ["infos.site:paris"]}
     assert web.call("PUT", "/api/v1/roles/paris", body=role).status == 201

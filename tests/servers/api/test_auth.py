@@ -61,6 +61,7 @@ def with_key(web: Web, key: str) -> int:
     return web.call("GET", "/api/v1/me", None, headers={"X-Canopsis-Authkey": key}).status
 
 
+@pytest.mark.main_path
 def test_protected_endpoints_return_401_without_valid_credentials(web, tap):
     for endpoint in GUARDED:
         response = web.call(endpoint.method, path_of(endpoint), None)
@@ -70,6 +71,7 @@ def test_protected_endpoints_return_401_without_valid_credentials(web, tap):
     assert tap.messages() == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("role", ROLES)
 def test_each_role_is_denied_exactly_the_endpoints_it_has_no_right_to(web, tap, role):
     for endpoint in GUARDED:
@@ -167,6 +169,7 @@ class TestSessions:
         )
         assert login(web, "leaver").status == 401
 
+    @pytest.mark.long
     @pytest.mark.parametrize("change", ["password", "made anew", "deleted", "disabled and enabled"])
     def test_a_session_ends_when_its_password_changes_or_its_user_is_removed(self, web, site_db, change):
         name = f"over {change}"
@@ -238,6 +241,7 @@ class TestPasswords:
         assert 429 in {answer.status for answer in answers}
         assert all(int(answer.headers["Retry-After"]) >= 1 for answer in answers if answer.status == 429)
 
+    @pytest.mark.long
     def test_the_allowance_of_five_failed_logins_is_shared_by_all_workers(self, web):
         with ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(lambda _: login(web, "target", "wrong", "192.0.2.2").status, range(16)))

@@ -172,6 +172,7 @@ def test_each_post_is_logged_without_its_api_key(web, sock):
     eventually(lambda: (web.prefix / "access.log").read_text().count(line) == 5, 10)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("site_db")
 def test_a_burst_of_posts_over_tls_is_fully_accepted(tmp_path, rabbitmq, mongodb, tap, monkeypatch):
     make_certificates(tmp_path)

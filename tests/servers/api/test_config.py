@@ -65,6 +65,7 @@ def trail(web) -> list[dict[str, Any]]:
     return web.get("/api/v1/audit?limit=100", "admin").json["data"]
 
 
+@pytest.mark.long
 def test_applying_an_export_of_every_kind_recreates_the_configuration(full, tmp_path, rabbitmq, mongodb):
     assert {document["kind"] for document in EVERY_KIND} == set(kind_names())
     assert full.post("/api/v1/maintenance-windows/paused/comments", {"message": "on: 12:30"}).status == 200
@@ -81,6 +82,7 @@ def old_rules(site_db):
     rules.put(site_db, rules.RuleUpdate("heartbeat", {"id": "job", "component": "shop", "every": "1M"}))
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("old_rules")
 def test_an_export_with_ambiguous_values_loads_and_they_are_reported(web, tmp_path, rabbitmq, mongodb):
     whole = assert_export_makes_the_same_site(web, tmp_path, rabbitmq, mongodb)
@@ -280,6 +282,7 @@ def test_a_scope_limits_the_windows_that_are_seen_and_written(full):
     assert [change["id"] for change in plan["changes"]] == ["paused"]
 
 
+@pytest.mark.long
 def test_apply_rejects_items_of_a_disabled_web_service(tmp_path, rabbitmq, mongodb):
     with empty_site(tmp_path, rabbitmq, mongodb, off="mappers") as (site, _):
         assert "mappers is turned off" in reasons(send(site, "apply", [BY_ID["door"]]))["door"]
@@ -415,6 +418,7 @@ def play(web, folder: Path, *options: str, **variables: object) -> str:
     return said
 
 
+@pytest.mark.long
 def test_the_ansible_role_supports_check_mode_and_is_idempotent(web, tmp_path):
     (tmp_path / "site").mkdir()
     (tmp_path / "site" / "rules.yml").write_text(yaml.safe_dump([BY_ID["by-mail"], BY_ID["owners"]]), "utf-16")

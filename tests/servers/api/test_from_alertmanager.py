@@ -66,6 +66,7 @@ def combine_labels(**values: list[str]) -> list[dict[str, str]]:
     return [{name: value for name, value in pairs if value} for pairs in combinations]
 
 
+@pytest.mark.long
 def test_the_example_notifies_the_same_receivers_as_alertmanager(tmp_path):
     configuration = tmp_path / "alertmanager.yml"
     configuration.write_text(ALERTMANAGER_YML)

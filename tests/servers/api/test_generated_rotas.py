@@ -12,6 +12,8 @@ from tests.support.clocked import Clocked
 from tests.support.rota_generator import DAY, HOUR, RotaGenerator, enter_case
 from tests.support.rota_oracle import find_on_call
 
+pytestmark = pytest.mark.long
+
 PEOPLE = ["ann", "bob", "cy", "di", "eve", "fay", "gus"]
 DAYS = 14
 FIRST_SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "0"))

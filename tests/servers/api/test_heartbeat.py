@@ -33,7 +33,7 @@ def test_a_gap_lasts_until_a_web_server_has_a_working_broker_again(database, db)
     assert (gap.start, gaps_after_heartbeat(time.time())) == (1000, [gap])
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_the_time_in_which_the_broker_blocks_publishers_is_a_gap(database, db, tmp_path):
     with RabbitMQ(tmp_path).running() as rabbitmq, closing(AmqpBroker(rabbitmq.settings())) as broker:
         rabbitmq.ctl("set_disk_free_limit", "900000GB")

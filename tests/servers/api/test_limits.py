@@ -66,6 +66,7 @@ def test_slow_clients_do_not_block_other_requests(web, kind):
     assert web.get("/api/v1/alarms").status == 200
 
 
+@pytest.mark.long
 def test_an_incomplete_request_times_out_with_408(web):
     post = b"POST /api/v4/event HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n"
     post += b"X-Canopsis-Authkey: " + key_of("operator").encode() + b"\r\n\r\n{}"
@@ -103,6 +104,7 @@ def test_an_oversized_login_body_returns_413(web):
     assert (response.status, response.json["field"]) == (413, "body")
 
 
+@pytest.mark.long
 def test_oversized_logins_keep_memory_bounded(web):
     body = b"[" + b"[]," * ((MAX_BODY - 4) // 3) + b"1]"
     before = max(peaks(web))

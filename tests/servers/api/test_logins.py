@@ -122,6 +122,7 @@ class TestDirectory:
         assert user is not None
         assert (user.source, user.full_name, user.mail) == ("ldap", "Ann Example", "ann@example.org")
 
+    @pytest.mark.long
     @pytest.mark.parametrize(("name", "password"), [("ann", "wrong"), ("ann", ""), ("*", PASSWORD), ("a)(uid=*", "x")])
     def test_wrong_passwords_and_ldap_filter_injection_are_rejected(self, hosts, name, password):
         assert login(hosts[0], name, password).status == 401

@@ -10,7 +10,7 @@ import pytest
 from tests.support.servers import Server, eventually
 from tests.support.web import WebResponse
 
-pytestmark = pytest.mark.own_server("rabbitmq", "mongodb")
+pytestmark = [pytest.mark.long, pytest.mark.own_server("rabbitmq", "mongodb")]
 
 EVENTS = "/api/v1/events"
 IN_TIME = 25.0
@@ -70,7 +70,6 @@ def busy(ask: Callable[[int], WebResponse], count: int = 40) -> list[WebResponse
         return list(pool.map(lambda number: in_time(lambda: ask(number)), range(count)))
 
 
-@pytest.mark.long
 def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap, stoppable_broker):
     assert web.post_retrying(EVENTS, event("before")).status == 202
     assert [published_event["event_id"] for published_event in tap.events()] == ["before"]
@@ -90,7 +89,6 @@ def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
 
 
-@pytest.mark.long
 def test_a_broker_restart_between_requests_loses_no_event(web, tap, stoppable_broker):
     for response in busy(lambda number: web.post_retrying(EVENTS, event(f"a{number}"))):
         assert response.status == 202
@@ -103,7 +101,6 @@ def test_a_broker_restart_between_requests_loses_no_event(web, tap, stoppable_br
     assert {f"b{number}" for number in range(40)} <= event_ids
 
 
-@pytest.mark.long
 def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap, stoppable_broker):
     assert web.post_retrying(EVENTS, event("before")).status == 202
     with stoppable_broker.frozen():
@@ -115,7 +112,6 @@ def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap,
     assert "after" in {published_event["event_id"] for published_event in tap.events()}
 
 
-@pytest.mark.long
 def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response(web, tap, stoppable_broker):
     unnamed = [{name: value for name, value in event("").items() if name != "event_id"} for _ in range(2)]
     with stoppable_broker.frozen():
@@ -145,7 +141,6 @@ def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response
     assert {published_event["event_id"] for published_event in tap.events()} == set(told)
 
 
-@pytest.mark.long
 def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, stoppable_broker):
     assert web.post_retrying(EVENTS, event("before")).status == 202
     stoppable_broker.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
@@ -158,7 +153,6 @@ def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, stoppable_b
     assert "after" in {published_event["event_id"] for published_event in tap.events()}
 
 
-@pytest.mark.long
 def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, stoppable_database):
     assert web.get("/api/v1/alarms").status == 200
     assert web.post_retrying(EVENTS, event("before")).status == 202
@@ -204,7 +198,6 @@ def test_a_frozen_database_causes_503_responses_until_it_recovers(web, stoppable
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["rabbitmq", "mongodb"])
 def test_the_web_server_starts_while_the_broker_or_database_is_unavailable(
     web, stoppable_broker, stoppable_database, name

@@ -166,6 +166,7 @@ def is_refused(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == errno.ECONNREFUSED
 
 
+@pytest.mark.long
 def test_a_stopping_server_refuses_new_connections_and_serves_those_already_queued(
     tmp_path, rabbitmq, mongodb, site_db
 ):

@@ -180,6 +180,7 @@ def test_a_client_resumes_its_stream_on_another_process(server, rabbitmq, mongod
         assert late.until(lambda each: each.event == "reset")[0].data == {"reason": "too old"}
 
 
+@pytest.mark.long
 def test_a_database_outage_loses_no_streamed_change(server, mongodb, site_db):
     with closing(Stream(server)) as stream:
         add(site_db, "before")
@@ -210,6 +211,7 @@ def test_alarms_outside_the_users_scope_are_never_streamed(server, site_db):
         assert "theirs" not in str(messages)
 
 
+@pytest.mark.long
 def test_a_stream_scoped_by_entity_fields_follows_entity_changes(server, site_db):
     rules.put(site_db, RuleUpdate(KIND.name, {"id": "net", "rights": ["alarms:read"], "facts": ["team:net"]}))
     host = {"_id": "component:sw1", "type": "component", "name": "sw1", "component": "sw1", "team": "net"}

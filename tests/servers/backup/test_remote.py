@@ -36,6 +36,7 @@ def write(address, access, year, *, keep=0, site="5" * 32, data=b"a secret"):
     return storage.write(address, keep, access, fill).address
 
 
+@pytest.mark.long
 def test_a_multi_block_archive_round_trips_and_only_the_newest_of_its_site_are_kept(server, access):
     address, data = server.address("new folder/below"), random.Random(1).randbytes(9 << 20)
     other = write(address, access, 2020, site="6" * 32)
@@ -64,6 +65,7 @@ def test_a_corrupted_upload_is_deleted_and_older_archives_are_kept(server, acces
     assert [path.name for path in server.files("changed").iterdir()] == [old.rpartition("/")[2]]
 
 
+@pytest.mark.long
 def test_commands_read_a_remote_archive_and_never_print_the_key_when_denied(server, access, tmp_path, capsys):
     archive = write(server.address("read"), access, 2030)
 

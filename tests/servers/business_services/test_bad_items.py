@@ -129,6 +129,7 @@ def test_a_member_with_a_damaged_alarm_is_never_up(shop, damage, category):
     assert (shop.health("web")["state"], shop.skipped("business_services")) == (0, [damaged])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_business_service_is_paged_although_the_alarm_of_its_cause_is_damaged(shop, restarts):
     shop.save("notification-rule", "page", pattern={"state": 2}, to=["ann@example.org"], after="30s")

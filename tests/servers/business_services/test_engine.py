@@ -281,6 +281,7 @@ def random_change(shop, chance):
         shop.save("business-service", "web", **WEB | {"needs": chance.choice(["any", 2, "all"])})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("kills", "min_states"), [(12, 4), pytest.param(50, 8, marks=pytest.mark.long)])
 def test_after_many_kills_the_states_equal_an_evaluation_from_scratch(shop, monkeypatch, kills, min_states):
     monkeypatch.setattr(tracker, "ENTITIES_PER_RUN", 6)

@@ -9,6 +9,8 @@ from tests.servers.business_services.shop import iso
 from tests.support.sla_seconds import counted_seconds
 from tests.support.true_timeline import DATABASE, NEEDS, WEB, TrueTimeline, host_of
 
+pytestmark = pytest.mark.long
+
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 STEP, LENGTH, MAX_DELAY = 10, 700, 120
 SERVICES = [*WEB, DATABASE]

@@ -283,6 +283,7 @@ def category_by_hand(moment, terms, statuses, corrections):
     ]
 
 
+@pytest.mark.long
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(
     statuses=st.dictionaries(MINUTES, st.sampled_from([OK, WARNING, DOWN, UNKNOWN, EXCUSED, SILENT]), max_size=12),

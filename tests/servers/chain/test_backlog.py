@@ -25,6 +25,8 @@ from tests.support.logged import logged
 from tests.support.servers import eventually, with_long_timeout
 from tests.support.sharded import SHARD_KEYS, shard, sharded_cluster
 
+pytestmark = pytest.mark.long
+
 HOSTS = 2000
 
 
@@ -130,7 +132,6 @@ def sharded_site(rabbitmq, tmp_path):
             site.end()
 
 
-@pytest.mark.long
 def test_two_shards_lose_nothing_when_killed_and_their_backup_restores(sharded_site):
     site, db = sharded_site, sharded_site.db
     event_ids = send_flips(site, 20)

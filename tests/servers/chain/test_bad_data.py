@@ -3,6 +3,8 @@
 import json
 from dataclasses import replace
 
+import pytest
+
 from canopsis.engines.perfdata import Perfdata
 from canopsis.engines.registry import registry
 from canopsis.runtime.contract import Batch, Context, Effects
@@ -83,6 +85,7 @@ def test_an_unwritable_document_becomes_a_dead_letter_without_blocking_its_batch
     assert site.db["alarms"].count_documents({"state": 2}) == 2
 
 
+@pytest.mark.long
 def test_an_event_whose_write_conflicts_is_set_aside_and_holds_up_no_other(site, feed):
     events = [check(f"good{number}", 2) for number in range(500)]
     events[137] = check("conflict", 2)
@@ -166,6 +169,7 @@ def test_every_kind_of_bad_event_is_a_dead_letter_that_names_its_field(site, fee
     assert all(process.is_running() for process in site.chain.processes.values())
 
 
+@pytest.mark.long
 def test_a_check_with_an_invalid_optional_field_is_stored_with_a_warning(site, feed):
     site.start()
     bodies = [
@@ -188,6 +192,7 @@ def test_a_check_with_an_invalid_optional_field_is_stored_with_a_warning(site, f
     assert site.db["dead_letters"].count_documents({}) == 0
 
 
+@pytest.mark.long
 def test_labels_with_dots_are_read_back_as_sent(site, feed):
     site.start()
     labels = {"app.kubernetes.io/name": "web", "$ref": [{"a.b": {"": 1}}], "100%": 1}
@@ -208,6 +213,7 @@ def test_labels_with_dots_are_read_back_as_sent(site, feed):
     assert site.db["alarms"].count_documents({"component": "labelled", "state": 2}) == 1
 
 
+@pytest.mark.long
 def test_event_counts_are_recorded_per_source(site, feed):
     site.start()
     feed.events([check("counted", 2, tags=5), check("counted", 2, perf_data="a=x"), check("counted", 9)], size=3)

@@ -40,6 +40,7 @@ def open_alarm(site, component: str) -> Alarm | None:
     return alarms.open_alarms(site.db, [f"component:{component}"]).get(f"component:{component}")
 
 
+@pytest.mark.main_path
 @GROUPINGS
 def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, grouping):
     site.configure(grouping(site.chain.settings))
@@ -64,6 +65,7 @@ def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, gr
     assert series.points[-1][1] == 3.0
 
 
+@pytest.mark.long
 @GROUPINGS
 def test_event_counters_balance_from_one_engine_to_the_next(site, feed, grouping):
     # Suppress periodic tasks, because their events would keep changing the counters.
@@ -106,6 +108,7 @@ def test_dead_letters_keep_bytes_reason_and_origin(site, feed):
     assert "0" in letters[broken]["reason"]
 
 
+@pytest.mark.long
 def test_alarm_ends_resolved_after_its_delay(site, feed, alerts):
     site.configure(with_options(site.chain.settings, "alarm", resolve_delay=0.5, cancel_resolve_delay=0.5))
     site.start()
@@ -120,6 +123,7 @@ def test_alarm_ends_resolved_after_its_delay(site, feed, alerts):
     eventually(lambda: open_alarm(site, "disk") is not None)
 
 
+@pytest.mark.long
 def test_idle_engines_still_publish_their_own_metrics(site):
     site.start()
     for engine in ("cleaner_events", "collectdgw", "alarm", "eventstore"):
@@ -128,6 +132,7 @@ def test_idle_engines_still_publish_their_own_metrics(site):
     assert {item["metric"] for item in last_event["perf_data_array"]} == set(METRICS)
 
 
+@pytest.mark.long
 def test_collectd_messages_become_metrics(site, feed):
     site.start()
     now = int(time.time())
@@ -145,6 +150,7 @@ def test_collectd_messages_become_metrics(site, feed):
     eventually(lambda: site.db["dead_letters"].count_documents({"engine": "collectdgw"}) == 1)
 
 
+@pytest.mark.long
 def test_a_message_that_the_broker_dead_letters_is_stored_with_its_reason(site, feed):
     feed.send([b'[{"poison": 1}]'], "", "Engine_event_filter.00")
     link = connect(site.broker.settings(), "refuser")
@@ -167,6 +173,7 @@ def test_a_message_that_the_broker_dead_letters_is_stored_with_its_reason(site, 
     assert "x-death" in dead_letter["headers"]
 
 
+@pytest.mark.long
 def test_every_event_of_a_multi_megabyte_array_is_stored(site, feed):
     site.start()
     text = "x" * 4000

@@ -2,6 +2,8 @@
 
 import time
 
+import pytest
+
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.engines.context.engine import ContextEngine
@@ -28,6 +30,7 @@ def windows(site):
     return list(site.db[rules.COLLECTION].find({"kind": KIND.name}))
 
 
+@pytest.mark.long
 def test_downtime_events_start_and_end_alarm_maintenance_with_two_workers(site, feed):
     def covered():
         return site.db[alarms.COLLECTION].count_documents({"open": True, "maintenance.reason": "new disk"})

@@ -16,6 +16,8 @@ from tests.support.alarm_history import steps_of
 from tests.support.logged import logged
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 PARTITIONS = 4
 IN_FORCE_SECONDS = 2.0
 
@@ -56,7 +58,6 @@ def test_a_rule_change_reaches_all_workers_within_two_seconds(site, feed):
     eventually(passes)
 
 
-@pytest.mark.long
 def test_rule_matches_and_failures_are_counted_with_the_latest_error(site, feed):
     save(site, "drop", "drop", {"component": "noise"}, description="too loud")
     action = {"type": "template", "field": "output", "template": "{{ owner }}"}
@@ -107,7 +108,6 @@ def test_an_event_rewritten_to_another_entity_moves_to_that_entitys_partition(si
     eventually(balanced)
 
 
-@pytest.mark.long
 def test_repartitioned_events_are_processed_once_and_in_order_despite_worker_crashes(site):
     site.configure(default_chain(partitions=PARTITIONS, beat_interval=3600))
     short = "{{ component|replace('old-', '') }}"

@@ -97,6 +97,7 @@ def last_of(load: Load) -> list[str]:
     return [str((load.turns - 1 - number % 4) // 4) for number in range(ENTITIES)]
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize("process", ["worker", pytest.param("cleaner", marks=pytest.mark.long)])
 def test_killing_an_engine_process_loses_and_duplicates_no_event(site, process):
     site.start()
@@ -110,6 +111,7 @@ def test_killing_an_engine_process_loses_and_duplicates_no_event(site, process):
         check_everything(site, load)
 
 
+@pytest.mark.long
 def test_killing_a_cleaner_with_buffered_ok_events_loses_none(site, feed):
     site.start()
     for turn in range(60):
@@ -197,6 +199,7 @@ def test_engines_survive_a_broker_crash_and_restart(site):
     assert all(process.is_running() for process in site.chain.processes.values())
 
 
+@pytest.mark.long
 def test_a_fenced_worker_discards_its_cache_and_rereads_the_alarm(site, feed):
     site.start()
     feed.events([check("fenced", 2, event_id="first")])
@@ -215,6 +218,7 @@ def test_a_fenced_worker_discards_its_cache_and_rereads_the_alarm(site, feed):
     assert "fenced" in site.chain.logs()
 
 
+@pytest.mark.long
 def test_a_binding_that_somebody_deleted_is_made_again(site, feed):
     site.start()
     connection = connect(site.broker.settings(), "by hand")
@@ -225,6 +229,7 @@ def test_a_binding_that_somebody_deleted_is_made_again(site, feed):
     site.await_count(1, component="back")
 
 
+@pytest.mark.long
 def test_stop_drains_and_exits_in_time(site):
     site.start()
     with load_on(site) as load:
@@ -281,6 +286,7 @@ def test_processes_stop_cleanly_while_waiting_for_the_broker(site):
         site.broker.start()
 
 
+@pytest.mark.long
 def test_processes_wait_for_the_database_to_be_migrated(site):
     with opened(site.chain.store) as db:
         drop(db)

@@ -16,6 +16,8 @@ from tests.support.hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, 
 from tests.support.logged import logged
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
+
 CRASHING_PROGRAM = Path(__file__).with_name("crashing_process.py")
 GOOD = json.dumps(check("good", 2, event_id="good")).encode()
 BAD = json.dumps(check("bad", 7)).encode()
@@ -117,7 +119,6 @@ def test_valid_messages_are_neither_dead_lettered_nor_isolated_after_repeated_pr
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
 
-@pytest.mark.long
 def test_a_process_that_was_only_killed_stops_looking_for_a_poison_message(site, feed):
     feed.events([check(name, 1) for name in ("SLOW", *"abcdefghi")])
     redeliver_to_cleaner(site, SUSPECT_REDELIVERIES)

@@ -39,6 +39,7 @@ def stored(site, **condition: Any) -> list[Document]:
     return list(site.db[notifications.COLLECTION].find(condition, sort=[("order", 1)]))
 
 
+@pytest.mark.main_path
 @GROUPINGS
 def test_an_alarm_is_notified_once_when_it_opens_and_once_when_it_resolves(site, feed, receiver, grouping):
     chain = with_options(default_chain(partitions=4, beat_interval=1.0), "alarm", resolve_delay=0.0)

@@ -228,6 +228,7 @@ def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
         yield Trial(store, clock, receiver, stack.enter_context(subprocess.Popen(command, text=True, **pipes)))
 
 
+@pytest.mark.main_path
 def test_killing_the_sender_loses_no_message_and_repeats_at_most_one_per_receiver(trial):
     kills = trial.play(kills=len(KINDS), bulk=1).total()
     for lane, taken in trial.receiver.taken.items():

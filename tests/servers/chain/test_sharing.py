@@ -125,6 +125,7 @@ class TestBeats:
         second_beats.turn(time.monotonic() + 1)
         assert (first.beaten, second.beaten) == (1, 1)
 
+    @pytest.mark.long
     def test_each_instance_publishes_its_own_metrics(self, site, two):
         for _, beats in two:
             beats.turn(time.monotonic() + 1)
@@ -204,6 +205,7 @@ def test_an_unpartitioned_process_has_one_active_instance_and_fails_over_to_the_
     assert other.is_running()
 
 
+@pytest.mark.long
 def test_a_worker_reports_how_long_it_has_not_read_its_queues(site, monkeypatch):
     def poll_age():
         return max((worker.get("poll_age", 0) for worker in leases.instances(site.db, 30, "worker")), default=0)

@@ -1,10 +1,14 @@
 """The pattern of an Alertmanager silence, as the engines apply it to open and to later alarms."""
 
+import pytest
+
 from canopsis.api.compatibility.label_matchers import pattern_of, read
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.store import alarms, rules
 from tests.servers.chain.feeding import check
 from tests.support.servers import eventually
+
+pytestmark = pytest.mark.long
 
 
 def test_a_silence_matches_severity_entity_fields_and_tags_and_releases_alarms_that_worsen(site, feed):

@@ -48,6 +48,7 @@ def alarms_of(site, component: str) -> list[dict[str, Any]]:
     return list(site.db["alarms"].find({"component": component}).sort("created"))
 
 
+@pytest.mark.long
 def test_repeats_that_were_only_counted_extend_their_alerts_after_the_worker_is_killed(site, feed, now):
     site.start()
     hosts = [f"db{number}" for number in range(20)]
@@ -66,6 +67,7 @@ def test_repeats_that_were_only_counted_extend_their_alerts_after_the_worker_is_
     eventually(lambda: read_alerts() == {(now + 900, 2)})
 
 
+@pytest.mark.long
 def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed, now):
     site.start()
     # Three entities: a healthy one, one whose alarm was stored long before its latest check, and one that has
@@ -88,6 +90,7 @@ def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed, now):
     eventually(lambda: [alarm["state"] for alarm in alarms_of(site, "well")] == [2])
 
 
+@pytest.mark.long
 def test_an_alarm_with_a_future_timestamp_still_accepts_the_next_check(site, feed):
     site.start()
     feed.events([check("ahead", 2)])
@@ -103,6 +106,7 @@ def test_an_alarm_with_a_future_timestamp_still_accepts_the_next_check(site, fee
     assert max(alarm["updated"], alarm["last_event"], alarm["steps"][-1]["t"]) <= time.time()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_applied(site, feed, alerts, now, restarts):
     site.start()
@@ -130,6 +134,7 @@ def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_app
     assert alerts.kinds("web").count("opened") == 1
 
 
+@pytest.mark.long
 def test_soft_states_are_stored_and_open_nothing_unless_configured(site, feed):
     site.start()
     feed.events([check("soft", 2, state_type=0), check("soft", 0)])

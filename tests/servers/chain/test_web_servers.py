@@ -11,6 +11,8 @@ from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from tests.support.receiver import Receiver
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize(
     ("first", "spare", "chosen"),

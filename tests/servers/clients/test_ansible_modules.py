@@ -16,6 +16,8 @@ from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import key_of
 from tests.unit.test_repository import blocks
 
+pytestmark = pytest.mark.long
+
 MAINTENANCE = load("modules", "canopsis_maintenance")
 WAIT_FOR_OK = load("modules", "canopsis_wait_for_ok")
 
@@ -89,7 +91,6 @@ def test_a_failure_within_ok_for_is_noticed(run_module, client):
         assert run_module(WAIT_FOR_OK, host="app5", ok_for=600, timeout=0)["failed"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("release", ["2.14", "2.16", "2.19"])
 def test_the_playbook_of_the_manual_runs_from_the_collection(client, shell, tmp_path, release):
     host = f"shop-{release}"

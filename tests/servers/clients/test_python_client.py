@@ -81,6 +81,7 @@ def test_the_next_server_is_used_if_one_is_down(url):
         next(Client(dead, key_of("reader"), retry_for=0).follow_alarms())
 
 
+@pytest.mark.long
 def test_following_resumes_after_a_restart_of_the_stream(web, url):
     client = Client(url, key_of("operator"), timeout=60, retry_for=120)
     client.send("followed", state="critical")

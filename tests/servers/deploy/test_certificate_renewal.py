@@ -149,6 +149,7 @@ def replica_set(folder: Path, age: timedelta) -> Iterator[list[Member]]:
         yield members
 
 
+@pytest.mark.long
 def test_mongodb_members_serve_the_renewal_without_an_election(tmp_path):
     with replica_set(tmp_path, age=timedelta(368)) as members:
         primary = members[0]

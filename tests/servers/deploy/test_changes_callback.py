@@ -87,6 +87,7 @@ def test_after_a_failure_the_hosts_are_reported_at_the_end(project, canopsis):
     assert [body["hosts"] for body in canopsis.bodies] == [["web1", "web2"]]
 
 
+@pytest.mark.long
 def test_a_server_that_never_responds_costs_two_attempts_and_a_warning(project, canopsis):
     canopsis.statuses = [0, 0, 0]
     assert "not reported to Canopsis: no response within 3 seconds" in play(project, canopsis)

@@ -109,6 +109,7 @@ def test_snmp_engine_keeps_its_id_and_counts_its_boots(tmp_path):
     assert (gateway.folder / "snmp-engine").read_text().split() == [engine_id.removeprefix("0x"), "2"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "reason"),
     [

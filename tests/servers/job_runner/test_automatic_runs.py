@@ -40,6 +40,7 @@ def fail_and_repair(site, *names):
     return pages
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("paging")
 def test_nobody_is_paged_if_the_playbook_repairs_the_problem_within_the_hold(site):
     site.add_playbook_job({"raw": f"touch {site.folder}/repaired"})
@@ -50,6 +51,7 @@ def test_nobody_is_paged_if_the_playbook_repairs_the_problem_within_the_hold(sit
     assert site.run(900, step=30) == []
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("paging")
 def test_a_failed_playbook_ends_the_hold_and_the_run(site, webhook):
     site.add_playbook_job({"fail": {"msg": "nothing to delete"}}, name="clean")
@@ -132,6 +134,7 @@ def test_a_restore_repeats_no_job_that_started_after_the_backup(site, webhook, m
     assert sorted(launch["host"] for launch in webhook.launches) == ["new", "queued", "unplanned"]
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("paging")
 def test_500_alarms_start_10_jobs_suspend_the_runbook_and_are_still_paged(site, webhook):
     site.save("receiver", "first", notifier="webhook", settings={"url": "http://127.0.0.1/"}, per_minute=10_000)

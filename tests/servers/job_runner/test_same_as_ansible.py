@@ -52,6 +52,7 @@ def install(project, *plays, hosts=HOSTS):
     project.write({"inventory/hosts.ini": hosts, "playbooks/fix.yml": plays})
 
 
+@pytest.mark.long
 def test_variables_beside_the_inventory_and_plays_on_localhost_apply(project):
     restart = play("all", record("{{ days | default(7) }} {{ port | default(80) }}"))
     project.write(
@@ -113,6 +114,7 @@ def test_encrypted_variables_need_their_password_when_they_are_deployed(project)
     assert project.take_results() == {"log": b"web2 correct-horse\n"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("plays", "reason"),
     [

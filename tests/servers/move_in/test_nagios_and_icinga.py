@@ -2,6 +2,8 @@
 
 import subprocess
 
+import pytest
+
 from canopsis.cli import move_in
 from canopsis.core.entities.edits import Edit
 from canopsis.formats.entities import files
@@ -124,6 +126,7 @@ def write_object_cache(folder):
     return folder / "objects.cache"
 
 
+@pytest.mark.long
 def test_the_contact_groups_of_nagios_become_the_teams_of_its_hosts(tmp_path, capsys):
     assert_teams_are_imported("nagios", write_object_cache(tmp_path), capsys)
 

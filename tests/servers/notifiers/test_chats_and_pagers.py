@@ -79,6 +79,7 @@ def test_a_watchdog_outage_report_is_displayed_with_its_details(kind, service):
     send(kind, outage_message(outage, host="h1", destination=kind, now=210.0), service.settings())
 
 
+@pytest.mark.long
 @of()
 def test_a_long_message_is_truncated_to_the_limit_of_the_service(kind, service):
     for name, sent in LONG.items():

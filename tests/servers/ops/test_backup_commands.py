@@ -101,6 +101,7 @@ def test_restoring_an_older_encrypted_backup_migrates_it_and_keeps_its_logins(ho
     assert data.audit.count_documents({"right": "database:restore"}) == 1
 
 
+@pytest.mark.main_path
 def test_a_backup_is_encrypted_without_any_setting_and_restores_on_its_host(host, data, run, tmp_path):
     host.write("etc/client.conf", "[api]\nauthkey=a-secret-of-the-site\n").chmod(0o600)
     things = content(data)["things"]
@@ -171,6 +172,7 @@ def test_a_prepared_migration_takes_its_backup_while_old_engines_run_and_its_ste
     assert (migrations.version(data), archived_versions(host, run)) == (migrations.VERSION, [5])
 
 
+@pytest.mark.long
 def test_engines_back_up_before_they_finish_an_interrupted_upgrade(host, data, run):
     make_outdated(data)
     engine._migrate_when_reachable(host.prefix, threading.Event())
@@ -210,6 +212,7 @@ def test_restore_applies_the_sites_longer_retention_before_migrating_the_backup(
     assert days_events_are_kept(data) == 30
 
 
+@pytest.mark.long
 def test_a_refused_restore_changes_nothing(host, data, run):
     archive = backup(run)
     data.meta.update_one({"_id": "schema"}, {"$inc": {"version": 1}})
@@ -237,6 +240,7 @@ def test_a_restore_that_cannot_fit_on_the_disk_deletes_nothing(data, run, monkey
     assert content(data) == before
 
 
+@pytest.mark.long
 def test_point_in_time_restore_reads_the_oplog_once_and_then_reuses_the_saved_changes(host, data, run, monkeypatch):
     archive = backup(run)
     data.things.update_many({"_id": {"$lt": 100}}, {"$set": {"text": "later"}})
@@ -256,6 +260,7 @@ def test_point_in_time_restore_reads_the_oplog_once_and_then_reuses_the_saved_ch
     assert "holds only the changes" in run("restore", saved, "--replace", code=1)
 
 
+@pytest.mark.long
 def test_the_newest_backups_stay_and_a_failure_is_recorded_until_one_succeeds(host, data, run):
     host.write("etc/backup.conf", "[backup]\nkeep=2\n")
     made = [backup(run) for _ in range(3)]

@@ -11,6 +11,8 @@ from canopsis.ops.prefix import Prefix
 from canopsis.transport.connection import connect
 from tests.support.servers import HOST, RabbitMQ, eventually, free_port
 
+pytestmark = pytest.mark.long
+
 
 @dataclass
 class BrokerWithMetrics(RabbitMQ):

@@ -104,6 +104,7 @@ def stop(host: Host) -> bool:
     return hypcontrol.stop(host.prefix, host.say)
 
 
+@pytest.mark.long
 def test_sections_start_in_order_and_stop_in_reverse(site):
     log = stamped(site)
     assert site_start(site)
@@ -140,6 +141,7 @@ def test_a_service_without_a_program_file_is_refused_before_anything_starts(site
     assert not daemon.answers(site.prefix)
 
 
+@pytest.mark.long
 def test_a_service_without_a_program_file_does_not_prevent_a_stop(site):
     assert site_start(site)
     site.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n[frontend]\nservices = removed\n")

@@ -63,6 +63,7 @@ def archive(host, data, run):
     return path
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize("is_interrupted", [False, True])
 def test_what_was_revoked_after_the_backup_stays_revoked(host, data, run, archive, monkeypatch, is_interrupted):
     if is_interrupted:
@@ -94,6 +95,7 @@ def test_a_deleted_status_page_comes_back_with_its_subscribers_and_a_later_one_l
     assert (readers(data, "public"), readers(data, "later")) == ({ANN, BOB}, set())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("options", [(), ("--replace", "--revive-access")], ids=["blank site", "on request"])
 def test_a_restore_that_brings_back_the_access_of_the_backup_says_what_to_check(data, run, archive, options):
     if not options:

@@ -285,6 +285,7 @@ def test_a_hanging_supervisord_is_reported_and_no_second_one_is_started(host, mo
 class TestCommand:
     """The command itself, as a process with an exit code."""
 
+    @pytest.mark.long
     def test_the_service_command_starts_reports_and_stops_a_program(self, host):
         host.program("collectd")
         started = host.command("service", "collectd", "start")

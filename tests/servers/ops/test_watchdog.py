@@ -458,6 +458,7 @@ def test_a_web_server_is_unresponsive_if_it_hangs_but_not_if_it_is_stopped(host,
     assert check.run(10.0).unresponsive == set()
 
 
+@pytest.mark.long
 def test_an_unreachable_database_is_described_without_the_drivers_details(mongodb):
     port = free_port()
     with closing(MongoDatabase(replace(mongodb.settings(), hosts=((HOST, port),)))) as database:

@@ -18,6 +18,7 @@ def test_the_company_has_every_kind_that_can_name_another():
     assert len(referring) > 10
 
 
+@pytest.mark.long
 def test_ordinary_edits_keep_paging_and_scopes(company):
     editor = Editor(company, seed=1)
     assert editor.run(60) == []

@@ -1,5 +1,7 @@
 """The upgrade stores ids in place of the names that 1.2.0 accepted, and lists what it cannot resolve."""
 
+import pytest
+
 from canopsis.core.entities.entity import id_of
 from canopsis.core.health import HealthFacts, problems
 from canopsis.core.references.names import index_rights
@@ -22,6 +24,7 @@ def upgrade(company):
     migrations.ensure(company.db)
 
 
+@pytest.mark.long
 def test_names_become_ids_also_in_open_alarms_and_the_rest_is_listed(company):
     expected = company.raise_alerts()
     company.db["alarms"].update_many({"team": "t-net"}, {"$set": {"team": "Network Ops"}})

@@ -45,6 +45,7 @@ def reasons(result):
     return {caveat["reason"]: caveat for caveat in result["caveats"]}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_log", [True, False], ids=["from the event log", "from the alarms alone"])
 def test_an_added_escalation_pages_only_where_nobody_had_acknowledged(site, has_log):
     fail(site, "web/acked", 1800, ack_after=120, then=DAY)
@@ -67,6 +68,7 @@ def test_an_added_escalation_pages_only_where_nobody_had_acknowledged(site, has_
     assert [site.db[name].count_documents({}) for name in (notifications.COLLECTION, rules.COLLECTION)] == stored
 
 
+@pytest.mark.long
 def test_delays_filters_windows_and_new_people_of_a_draft_are_replayed(site):
     fail(site, "web/short", 120)
     fail(site, "lab/disk", 600)

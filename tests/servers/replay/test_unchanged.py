@@ -12,6 +12,8 @@ from canopsis.store import alarms
 from canopsis.store.reports import activity
 from tests.servers.store.clockwork import START
 
+pytestmark = pytest.mark.long
+
 FIRST_SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 TICK, TICKS = 10, 150
 """Every event and every timer of these sites comes at a multiple of ten seconds."""

@@ -5,12 +5,16 @@ from datetime import datetime
 from random import Random
 from zoneinfo import ZoneInfo
 
+import pytest
+
 from canopsis.store import notifications
 from canopsis.store.history import event_log
 from canopsis.store.reports import activity
 from tests.servers.reports.recount import Recount
 from tests.servers.store.clockwork import START
 from tests.servers.store.paging_site import at
+
+pytestmark = pytest.mark.long
 
 PARIS = ZoneInfo("Europe/Paris")
 MINUTE, HOUR, DAY = 60, 3600, 86_400

@@ -60,6 +60,7 @@ def test_nothing_is_deleted_by_default(history):
     assert stored_hosts(history) == ["flappy", "lasting", "recent", "switch", "web1", "web2"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("crashes", [False, True])
 def test_expired_alarms_and_their_steps_are_deleted_without_changing_reports(history, monkeypatch, crashes):
     site, dice = history, random.Random(1)

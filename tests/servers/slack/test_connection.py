@@ -18,6 +18,7 @@ CLICK = {"type": "block_actions", "channel": {"id": CHANNEL_ID}, "user": {"id": 
 COMMAND = {"command": "/oncall", "text": "", "channel_id": CHANNEL_ID, "user_id": "UALICE"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("kind", "payload"), [("interactive", CLICK), ("slash_commands", COMMAND)])
 def test_requests_are_acknowledged_in_time_while_the_servers_are_slow_and_get_their_reply_later(
     kind, payload, monkeypatch

@@ -18,6 +18,8 @@ from tests.support.servers import eventually, start_engine
 from tests.support.slack import APP_TOKEN, BOT_TOKEN, Workspace, actions_of, mentions_in, not_ok
 from tests.support.web import PASSWORD, Web, write_files
 
+pytestmark = pytest.mark.long
+
 ALICE, BOB = "UALICE", "UBOB"
 BUTTONS = ["ack", "snooze", "escalate", "resolve"]
 
@@ -161,7 +163,6 @@ def test_a_snooze_lasts_for_the_chosen_time(slack, problem):
     assert problem.alarm["snooze"]["until"] - problem.alarm["snooze"]["t"] == pytest.approx(4 * 3600, abs=60)
 
 
-@pytest.mark.long
 def test_a_reminder_is_a_new_post_that_mentions_the_person_on_call(problem):
     problem.set_rule(repeat="1m")
     message = problem.fail()
@@ -371,7 +372,6 @@ def test_a_repeated_envelope_counts_once_also_after_the_socket_is_dropped_or_ref
     assert problem.list_actions() == ["escalate", "ack"]
 
 
-@pytest.mark.long
 def test_another_host_takes_over_the_connection_and_the_thread(site, slack, problem, tmp_path):
     message = problem.fail(1)
     envelope = slack.build_click(ALICE, message, "escalate")

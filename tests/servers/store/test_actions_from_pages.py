@@ -76,6 +76,7 @@ def site(store, mongodb):
     database.close()
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize(
     ("fail", "shown", "hidden"),
     [

@@ -81,6 +81,7 @@ def test_the_summary_of_the_safety_check_goes_on_to_the_administrators_if_it_fai
     assert site.minutes(25) == [f"{ROOT} Canopsis safety_check"]
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize("has_rule", [True, False], ids=["the rule of Set-up", "no rule"])
 def test_a_source_that_goes_silent_reaches_a_person_within_ten_minutes(site, has_rule):
     site.delete("notification-rule", "page")

@@ -49,7 +49,7 @@ def test_the_event_store_begins_and_ends_a_shortage_by_the_real_free_space(store
     assert measure(100) is None
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_every_member_that_responds_is_measured(tmp_path):
     with replica_set(tmp_path) as members, opened(members[0].settings()) as db:
         db["any"].insert_one({})

@@ -374,6 +374,7 @@ def test_looking_up_unknown_ids_reads_no_segment(watched):
     assert [sum(values(plan, "totalDocsExamined")) for _, plan in query_plans] == [0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("limit", [1, 7, 50])
 @pytest.mark.parametrize("query", [{}, {"sort": "received"}, {"entity_id": HOST}])
 def test_batches_of_one_millisecond_are_listed_once_while_they_are_merged(store, monkeypatch, limit, query):

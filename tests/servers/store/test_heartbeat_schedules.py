@@ -100,6 +100,7 @@ def test_a_cron_job_is_late_after_its_scheduled_time_in_its_zone(site):
     assert site.alarm(JOB)["state"] == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("schedule", [{"every": "1h"}, {"cron": "0 * * * *"}], ids=["interval", "cron"])
 def test_each_missed_run_ends_the_acknowledgement_and_pages_again(store, schedule):
     site = PagingSite(store)

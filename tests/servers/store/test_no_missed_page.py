@@ -245,6 +245,7 @@ def test_a_replacement_rule_pages_for_alarms_that_are_already_open(site):
     assert site.run(20) == ["first web/disk opened"]
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize("switch_arrives", [0, 1, 2, 3, 4])
 def test_a_dead_switch_with_sixty_hosts_is_one_page_for_each_responsible_person(site, switch_arrives):
     hosts = [f"host{number:02}" for number in range(60)]
@@ -298,6 +299,7 @@ def test_without_any_hint_each_message_still_comes_from_the_sweep(site):
     assert site.run(MINUTE + 70, step=5) == ["first web/disk resolve"]
 
 
+@pytest.mark.main_path
 def test_a_page_cannot_expire_until_its_alarm_has_ended(site):
     outbox = site.db[notifications.COLLECTION]
     indexes = outbox.index_information()

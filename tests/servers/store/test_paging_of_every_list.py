@@ -149,6 +149,7 @@ def read_all_pages(web, path, query, cursor_name="after"):
         cursor = {cursor_name: response.json["next"]}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", LISTS)
 def test_the_pages_of_a_list_hold_each_item_once(web, path):
     parameters = PARAMETERS[path]

@@ -373,6 +373,7 @@ def test_a_document_over_the_memory_budget_is_not_fetched(watched):
         assert len(commands.names()) == 1
 
 
+@pytest.mark.long
 def test_aggregating_metric_points_does_not_hold_them_all_in_memory(store):
     hours, end = 20, int(NOW * 1000)
     points = {str(offset): 1.0 for offset in range(0, metrics.HOUR_MS, 500)}

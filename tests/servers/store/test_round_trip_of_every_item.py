@@ -67,6 +67,7 @@ def vary(web, url, text, seconds):
     web.data("PATCH", url, fields, "admin")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("method", "path"), EDITABLE)
 @settings(max_examples=2, deadline=None, phases=[Phase.generate])
 @given(text=TEXTS, seconds=SECONDS)

@@ -185,6 +185,7 @@ def site(mongodb, rabbitmq, store):
     database.close()
 
 
+@pytest.mark.main_path
 def test_no_response_shows_a_scoped_user_contact_addresses_or_out_of_scope_data(site):
     secrets = (*FOREIGN, *ADDRESSES)
     assert {secret for _, secret in site.leaks("admin", secrets)} == set(secrets), "the site must have each secret"

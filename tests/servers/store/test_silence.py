@@ -84,6 +84,7 @@ def test_any_event_from_a_silent_source_ends_its_alarm(site):
     assert site.steps(OF_SOURCE) == ["stateinc 2", "statusinc 5", "statedec 0", "statusdec 0"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("pause", "limit"), [(30, 180), (300, 900), (86_400, 259_200)])
 def test_a_source_is_silent_after_three_usual_intervals_or_three_minutes(site, pause, limit):
     poll(site, 22, pause)
@@ -100,6 +101,7 @@ def test_sources_without_a_regular_interval_are_not_watched_automatically(site, 
     assert site.db["alarms"].count_documents({}) == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("pause", [55, 3600])
 @pytest.mark.parametrize(
     "changes",

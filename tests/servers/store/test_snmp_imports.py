@@ -47,6 +47,7 @@ def test_imported_names_apply_to_the_next_trap(site):
     assert (details["example"]["vars"], details["example"]["index"]) == ({"fanName": "rear"}, "7")
 
 
+@pytest.mark.long
 def test_an_oversized_mib_import_warns_and_still_yields_a_usable_oid_name_table(site):
     variables = (f"{'v' * 120}{number} OBJECT-TYPE ::= {{ products 7 {number} }}\n" for number in range(55_000))
     big = f"BIG-MIB DEFINITIONS ::= BEGIN\n{''.join(variables)}END"

@@ -74,6 +74,7 @@ def behind(switch: str, services: int = 8) -> list[str]:
     return [*(f"{host}/{service}" for host in hosts for service in SERVICES[:services]), *hosts]
 
 
+@pytest.mark.main_path
 def test_a_dead_switch_gives_one_list_row_one_page_and_one_resolution(site):
     site.know_the_network()
     site.checks(1, ["host001/check7"])

@@ -11,6 +11,8 @@ from canopsis.store.schema import META
 from tests.servers.store.paging_site import MINUTE, at
 from tests.servers.store.test_safety_check import Site
 
+pytestmark = pytest.mark.long
+
 HOUR = 60 * MINUTE
 ANN, BOB = "ann@example.org", "bob@example.org"
 

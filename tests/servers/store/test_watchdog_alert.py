@@ -63,6 +63,7 @@ def test_a_dead_prometheus_that_posted_directly_is_critical_within_seven_minutes
     assert critical_entities(site) == ["resource:am1/alertmanager events"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["alertmanager", "grafana"])
 @pytest.mark.parametrize("interval", [10, 90, 4 * HOUR, 12 * HOUR])
 def test_a_webhook_is_silent_after_three_repeat_intervals_until_its_next_watchdog(site, kind, interval):

@@ -199,6 +199,7 @@ def test_an_unreachable_server_raises_a_store_error():
             apply(db, {"events": [Insert({"_id": 1})]})
 
 
+@pytest.mark.long
 @pytest.mark.own_server("mongodb")
 def test_a_frozen_server_times_out_with_a_store_error(mongodb, store):
     with opened(replace(mongodb.settings(), timeout=5.0)) as db:

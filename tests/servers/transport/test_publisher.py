@@ -160,6 +160,7 @@ def test_frozen_broker_ends_in_a_timeout(rabbitmq, link, engine):
         assert not connection.is_open
 
 
+@pytest.mark.long
 @pytest.mark.own_server("rabbitmq")
 def test_a_flush_during_a_memory_alarm_reports_that_publishers_are_blocked(rabbitmq, link, engine):
     connection = link()

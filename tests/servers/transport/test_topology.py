@@ -38,6 +38,7 @@ def empty(connection: Connection, queue: str):
     channel.close()
 
 
+@pytest.mark.long
 def test_declaring_twice_changes_nothing(rabbitmq, link):
     listing = ("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "type", "arguments", "--formatter", "json")
     declare(link(), SITE)
@@ -121,6 +122,7 @@ def test_two_consumers_can_read_the_dead_letter_queue_at_once(link):
     empty(connection, "Engine_dead_letters")
 
 
+@pytest.mark.long
 @pytest.mark.own_server("rabbitmq")
 def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, link):
     """Follows docs/upgrade.md while a source keeps publishing."""

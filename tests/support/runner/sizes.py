@@ -1,5 +1,6 @@
 """The size of each test, and the tests that each size of run selects."""
 
+import re
 from functools import cache
 
 import pytest
@@ -13,6 +14,8 @@ RUNS = {"quick": {QUICK}, "rest": {FULL}, "full": {QUICK, FULL}, "release": {LON
 
 QUICK_STAGES = ("lint", "layers", "unit")
 """Their tests are quick unless marked otherwise. The other stages are slow to start, so their tests are full."""
+
+_ALL_TESTS_ARE_LONG = re.compile(rf"^pytestmark = \[?pytest\.mark\.{LONG}\b", re.MULTILINE)
 
 _RELEASE_RUN = "the long tests, the Molecule scenarios and the benchmarks: ./run-tests.sh release"
 _LEFT_OUT = {
@@ -95,11 +98,12 @@ class SizeSelection:
         self.is_release = run_size(config) == "release"
 
     def pytest_ignore_collect(self, collection_path):
-        """In a quick run, skip the files without a quick test: every process would spend seconds importing them."""
-        if self.sizes != {QUICK} or not collection_path.match("test_*.py"):
+        """Skip the files that have no test for this run: every process would spend seconds importing them."""
+        if LONG in self.sizes or not collection_path.match("test_*.py"):
             return None
-        name = collection_path.relative_to(self.config.rootpath).as_posix()
-        return None if may_have_quick_tests(name, collection_path.read_text()) else True
+        name, source = collection_path.relative_to(self.config.rootpath).as_posix(), source_of(collection_path)
+        lacks_quick_tests = self.sizes == {QUICK} and not may_have_quick_tests(name, source)
+        return True if lacks_quick_tests or _ALL_TESTS_ARE_LONG.search(source) else None
 
     def pytest_collection_modifyitems(self, items):
         selected, deselected = [], []

@@ -472,6 +472,7 @@ def test_the_command_imports_the_heartbeats_and_the_routes_of_an_opsgenie_accoun
     assert any(rule.enabled and rule.hours for rule in items["notification-rule"].values())
 
 
+@pytest.mark.long
 def test_the_written_tests_pass_until_an_edit_changes_who_is_paged(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv(move_in.TOKEN_VARIABLE, API_KEY)
     with serve(generate_account(Random(1), NOW)) as url:

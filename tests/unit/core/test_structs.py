@@ -114,7 +114,7 @@ def test_validation_error_names_field_value_and_allowed_values(document, field, 
         ("canopsis.core.event_filter.rule", "FilterRule", _RULE),
     ],
 )
-@pytest.mark.full
+@pytest.mark.long
 def test_concurrent_first_use_of_a_struct_is_safe(module, name, value):
     # Without preparation about one run in three ends with SIGSEGV.
     code = _THREADS.format(module=module, name=name, value=value)

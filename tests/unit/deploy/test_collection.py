@@ -71,6 +71,7 @@ def test_every_playbook_loads_by_its_full_name(ansible):
     ansible("ansible-playbook", "-i", ansible.installed / "inventories/small", "--syntax-check", *names)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("builder", ["canopsis-deploy", "ansible-galaxy"])
 def test_the_collection_excludes_site_secrets_and_keys(ansible, tmp_path, builder):
     home = tmp_path / "home"

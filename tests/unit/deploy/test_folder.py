@@ -197,7 +197,7 @@ def test_init_prints_the_written_files_and_the_next_steps(tmp_path, capsys):
     assert "small" in capsys.readouterr().err
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_init_with_hosts_leaves_nothing_to_edit_and_can_be_repeated(tmp_path, capsys):
     command = ["init", str(tmp_path), "--hosts", "a", "b", "c", "--address", "198.51.100.10", "--user", "debian"]
     assert deploy.main(command) == 0

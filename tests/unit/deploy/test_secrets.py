@@ -102,6 +102,7 @@ def test_secrets_check_lists_all_problems_together(folder, capsys):
         assert part in out
 
 
+@pytest.mark.long
 def test_init_restricts_a_readable_secrets_file_and_prints_no_value(folder, capsys):
     assert deploy.main(["secrets", "init"]) == 0
     (folder / SECRETS).chmod(0o644)
@@ -161,6 +162,7 @@ def password(folder):
     return path
 
 
+@pytest.mark.long
 def test_a_new_file_is_encrypted_when_a_vault_is_given(folder, password, capsys):
     assert deploy.main(["secrets", "init", "--vault-password-file", str(password)]) == 0
     assert "clear text" not in capsys.readouterr().out

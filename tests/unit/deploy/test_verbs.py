@@ -96,7 +96,7 @@ def test_the_printed_ansible_command_is_quoted_for_the_shell():
 
 
 @pytest.mark.parametrize("given", [{"LC_ALL": "xx_YY.UTF-8"}, {"LC_CTYPE": "en_US.ISO8859-1"}])
-@pytest.mark.full
+@pytest.mark.long
 def test_ansible_starts_under_any_locale(folder, run, given, monkeypatch):
     for name in ("LC_ALL", "LC_CTYPE", "LANG", "LANGUAGE"):
         monkeypatch.delenv(name, raising=False)
@@ -117,7 +117,7 @@ def test_a_locale_that_is_not_utf_8_is_replaced():
     assert locale_for({"LANG": "C.UTF-8", "LC_ALL": "C"}) == {"LC_ALL": "C.UTF-8"}
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_running_the_printed_ansible_command_gives_the_same_output(folder, run, tmp_path):
     done = run("site", "--list-hosts", cwd=folder)
     assert done.returncode == 0, done.stderr

@@ -124,7 +124,7 @@ def play(seed: int, *, restarts: bool) -> list[object]:
     return seen
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(8))
 def test_alerts_behave_as_if_every_repeat_were_written(seed, monkeypatch):
     counted = [play(seed, restarts=restarts) for restarts in (False, True)]

@@ -11,7 +11,7 @@ import pytest
 
 from tests.support.checkout import ROOT
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.long
 
 NAME = "mongodb-linux-x86_64-debian12-8.0.24"
 

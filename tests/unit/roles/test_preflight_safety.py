@@ -62,25 +62,25 @@ def preflight_errors(folder, variables, hosts=("n1",)):
     return {row["variable"]: row for row in rows if row["level"] == "error" and row["variable"] in CHECKED}
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.usefixtures("secrets")
 def test_the_secrets_of_another_site_are_rejected(tmp_path):
     assert set(preflight_errors(tmp_path, new_secrets() | UNCHANGED)) == {"secrets.yml"}
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_a_site_that_keeps_its_settings_may_edit_a_password(tmp_path, secrets):
     assert preflight_errors(tmp_path, secrets | UNCHANGED | {"rabbitmq_engines_password": "an-edited-one"}) == {}
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_a_running_site_gets_tls_and_the_firewall_only_by_choice(tmp_path, secrets):
     errors = preflight_errors(tmp_path, secrets)
     assert set(errors) == {"canopsis_tls", "canopsis_firewall"}
     assert all("true" in row["needed"] and "false" in row["needed"] for row in errors.values())
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_a_new_site_on_several_hosts_needs_only_a_common_address(tmp_path):
     assert set(preflight_errors(tmp_path, new_secrets(), ("n1", "n2", "n3"))) == {"canopsis_site_name"}
 

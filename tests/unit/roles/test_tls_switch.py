@@ -10,7 +10,7 @@ import yaml
 
 from tests.support.checkout import ROOT
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.long
 
 
 PLAIN, ENCRYPTED = "net:\n  port: 27017\n", "net:\n  tls:\n    mode: requireTLS\n"
@@ -40,7 +40,6 @@ def run(folder: Path, configured: str, *options: str, wanted: bool) -> subproces
     )
 
 
-@pytest.mark.long
 def test_tls_can_be_switched_for_the_entire_site(tmp_path):
     done = run(tmp_path, PLAIN, "--skip-tags", "smoke", wanted=True)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -62,7 +61,6 @@ def test_switching_tls_in_a_partial_run_is_rejected(tmp_path, configured, wanted
     assert "run site.yml over all hosts, without --limit and --tags" in said
 
 
-@pytest.mark.long
 def test_a_partial_run_is_allowed_when_tls_is_unchanged(tmp_path):
     done = run(tmp_path, ENCRYPTED, "--limit", "n1", "--tags", "always", wanted=True)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -78,6 +78,7 @@ def test_anonymous_request_returns_401(api, endpoint):
     assert answer.json["success"] is False
 
 
+@pytest.mark.main_path
 @pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize("endpoint", GUARDED, ids=name_of)
@@ -93,7 +94,7 @@ def test_each_endpoint_enforces_its_declared_role(api, endpoint, role):
 
 
 @pytest.mark.parametrize("service", SERVICES)
-@pytest.mark.full
+@pytest.mark.long
 def test_disabled_service_returns_404_with_an_explanation(service):
     api = Api(services=frozenset(SERVICES) - {service})
     of_service = [endpoint for endpoint in ENDPOINTS if endpoint.service == service]

@@ -123,7 +123,7 @@ def schemas(node: object) -> Iterator[dict[str, Any]]:
             yield from schemas(value)
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_every_schema_is_valid_and_accepts_its_defaults_and_examples(served):
     all_schemas = list(schemas(served))
     assert len(all_schemas) > 200

@@ -35,7 +35,7 @@ def write(prefix: Prefix, name: str, content: str):
     prefix.etc(name).write_text(content)
 
 
-@pytest.mark.full
+@pytest.mark.long
 def test_application_starts_without_broker_and_database(prefix):
     client = webserver.make(prefix).test_client()
     assert client.get("/api/v1/healthz").status_code == 200

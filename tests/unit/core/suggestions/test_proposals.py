@@ -42,7 +42,7 @@ def simulated_site(seed):
         yield from (alarm(f"host{number % 20}/check{number % 7}", start) for start in random_times(chance, 30))
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(5))
 def test_parents_are_suggested_but_coinciding_cron_jobs_are_ignored(seed):
     suggestions = suggested(list(simulated_site(seed)))

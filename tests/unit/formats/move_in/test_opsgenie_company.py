@@ -9,8 +9,9 @@ from tests.support.opsgenie.company import generate_account, generate_alert
 from tests.support.opsgenie.oracle import find_first_paged
 from tests.unit.formats.move_in.imported_site import NOW, import_opsgenie
 
+pytestmark = pytest.mark.long
 
-@pytest.mark.full
+
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_alerts_page_the_same_people_at_any_time_of_half_a_year(seed):
     random = Random(seed)

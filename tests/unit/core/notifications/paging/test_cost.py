@@ -35,6 +35,7 @@ def measure(site: Site) -> dict[str, int]:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("days", "fails_for", "ok_for", "flapping"),
     [
