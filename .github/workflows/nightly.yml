@@ -10,19 +10,41 @@ permissions:
   contents: read
 
 jobs:
-  all:
-    name: all ${{ matrix.stages }}
+  units:
+    name: List the units of the release run
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - id: list
+        name: Find the units that have not passed on this commit's inputs
+        run: |
+          ./run-tests.sh release --list | awk '/^(failed|stale|never run) / {print $NF}' |
+            jq --raw-input --null-input --raw-output '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  release:
+    name: ${{ matrix.unit }}
+    needs: units
+    if: needs.units.outputs.names != '[]'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint types layers unit, servers, console, site]
+        unit: ${{ fromJSON(needs.units.outputs.names) }}
     container:
       image: debian:12
-      options: --init
+      # podman starts the hosts inside this container. Its overlay storage cannot lie on Docker's overlay.
+      options: --init --privileged
+      volumes:
+        - /var/lib/containers
     env:
       LANG: C.UTF-8
+      UNIT: ${{ matrix.unit }}
     steps:
       - name: Install what the actions need
         run: |
@@ -39,68 +61,16 @@ jobs:
           node-version-file: .node-version
 
       # No cache, so that every night also tests a newcomer's first run.
-      - name: Run the tests
-        run: ./run-tests.sh all ${{ matrix.stages }}
+      - name: Run the unit
+        run: ./run-tests.sh release "$UNIT"
 
       - name: Upload the logs and screenshots
         if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: all-${{ strategy.job-index }}
+          name: release-${{ strategy.job-index }}
           path: log/tests
           retention-days: 14
-
-  scenarios:
-    name: List the Molecule scenarios
-    runs-on: ubuntu-24.04
-    outputs:
-      tests: ${{ steps.list.outputs.tests }}
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-
-      - id: list
-        name: Make a test id for each scenario, and one for the container image
-        run: |
-          {
-            echo test_image.py
-            for file in molecule/*/molecule.yml; do
-              echo "test_molecule.py::test_the_molecule_scenario_passes[$(basename "$(dirname "$file")")]"
-            done
-          } | jq --raw-input --null-input --raw-output '"tests=\([inputs])"' >>"$GITHUB_OUTPUT"
-
-  molecule:
-    name: ${{ matrix.test }}
-    needs: scenarios
-    runs-on: ubuntu-24.04
-    timeout-minutes: 300
-    strategy:
-      fail-fast: false
-      matrix:
-        test: ${{ fromJSON(needs.scenarios.outputs.tests) }}
-    container:
-      image: debian:12
-      # podman starts the hosts inside this container. Its overlay storage cannot lie on Docker's overlay.
-      options: --init --privileged
-      volumes:
-        - /var/lib/containers
-    env:
-      LANG: C.UTF-8
-      TEST: tests/molecule/${{ matrix.test }}
-    steps:
-      - name: Install what the actions need
-        run: |
-          apt-get update
-          apt-get install --yes --no-install-recommends ca-certificates git
-
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-
-      - name: Run the scenario
-        run: ./run-tests.sh "$TEST"
 
   systems:
     name: Deploy to ${{ matrix.image }}
@@ -133,4 +103,4 @@ jobs:
         run: podman build --isolation chroot --network host --build-arg "BASE=$BASE" --tag "$CANOPSIS_TEST_IMAGE" molecule/images
 
       - name: Run the scenario
-        run: ./run-tests.sh molecule -k portable
+        run: ./run-tests.sh release molecule/portable
