@@ -46,6 +46,14 @@ def test_an_even_number_of_cluster_members_is_rejected(host: Any, place: site.Pl
     assert site.difference(before, site.fingerprint(host)) == []
 
 
+def test_a_host_that_installs_from_a_bundle_is_told_which_system_packages_it_lacks(host: Any) -> None:
+    host.check_output("mv /usr/bin/tar /root/tar")
+    try:
+        assert "apt-get install tar" in plays.refuse("playbooks/preflight.yml")
+    finally:
+        host.check_output("mv /root/tar /usr/bin/tar")
+
+
 PASSED: dict[str, list[str]] = {
     "as it is": [],
     "disk that suffices": ["preflight_disk_gb=1"],

@@ -24,7 +24,8 @@
     servers: "{{ canopsis_servers | default('') }}"
     mongodb_source: "{{ mongodb_source | default('conda-forge') }}"
     installs_packages: >-
-      {{ environment_manage_user | default(ansible_connection | default('ssh') != 'local') | bool and not canopsis_bundle | default('') }}
+      {{ environment_manage_user | default(ansible_connection | default('ssh') != 'local') | bool
+         and not (canopsis_bundle | default('') or canopsis_from | default('')) }}
     asked_at: "{{ now().timestamp() }}"
   register: preflight_host
   # A host that cannot be inspected is reported in the table, together with the problems of the other hosts.
