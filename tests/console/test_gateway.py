@@ -115,10 +115,10 @@ ANY_MAIL = {
 }
 
 
-@pytest.mark.parametrize(("kills", "outage"), [(4, 0), pytest.param(20, 300, marks=pytest.mark.long)])
-def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp_path, kills, outage):
+def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp_path):
     """The gateway is killed while mails and informs arrive: first without a site, then while it forwards."""
     site.web.post("/api/v1/mappers", ANY_MAIL, "admin")
+    kills, outage = 20, 300
     name, began = f"killed{kills}", time.monotonic()
     gateway = Gateway(tmp_path, f"http://{HOST}:{free_port()}", gateway={"name": name})
     confirmed, is_done, random = [], threading.Event(), Random(51)

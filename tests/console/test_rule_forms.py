@@ -219,7 +219,7 @@ def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.long), "fr"])
+@pytest.mark.parametrize("language", ["en", "fr"])
 def test_the_notification_rule_form_shows_validation_errors(browser, site, session, language):
     words = {"en": ("New", "Save"), "fr": ("Nouveau", "Enregistrer")}[language]
     with visiting(browser, site, storage_state=session, locale=language, **PHONE) as visitor:

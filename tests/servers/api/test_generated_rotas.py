@@ -16,6 +16,7 @@ pytestmark = pytest.mark.long
 
 PEOPLE = ["ann", "bob", "cy", "di", "eve", "fay", "gus"]
 DAYS = 14
+ROTAS = 200
 FIRST_SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "0"))
 
 
@@ -73,11 +74,10 @@ def compare(site, seed):
     return seen
 
 
-@pytest.mark.parametrize("count", [8, pytest.param(200, marks=pytest.mark.long)])
-def test_the_screen_the_calendar_and_the_pages_agree_on_who_is_on_call(database, db, count):
+def test_the_screen_the_calendar_and_the_pages_agree_on_who_is_on_call(database, db):
     site = Clocked(database, db, 0)
     for name in PEOPLE:
         rules.put(db, rules.RuleUpdate("contact", {"id": name, "name": name.title(), "to": [f"{name}@example.org"]}))
-    seen = sum((compare(site, seed) for seed in range(FIRST_SEED, FIRST_SEED + count)), Counter())
-    print(f"{count} rotas; moments compared: {dict(seen)}")  # noqa: T201 - the result of the run
+    seen = sum((compare(site, seed) for seed in range(FIRST_SEED, FIRST_SEED + ROTAS)), Counter())
+    print(f"{ROTAS} rotas; moments compared: {dict(seen)}")  # noqa: T201 - the result of the run
     assert seen.keys() == {"turn", "override", "off-hours", "gap", "shadow"}

@@ -282,8 +282,8 @@ def random_change(shop, chance):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("kills", "min_states"), [(12, 4), pytest.param(50, 8, marks=pytest.mark.long)])
-def test_after_many_kills_the_states_equal_an_evaluation_from_scratch(shop, monkeypatch, kills, min_states):
+def test_after_many_kills_the_states_equal_an_evaluation_from_scratch(shop, monkeypatch):
+    kills, min_states = 50, 8
     monkeypatch.setattr(tracker, "ENTITIES_PER_RUN", 6)
     chance, seen = random.Random(49), set()
     for _ in range(kills):

@@ -74,10 +74,7 @@ def play(shop, checks, stops):
             shop.wait(0)
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [0, *(pytest.param(n, marks=pytest.mark.long) for n in range(SEED, SEED + 5))],
-)
+@pytest.mark.parametrize("seed", range(SEED, SEED + 5))
 def test_the_sla_agrees_with_the_true_timeline(shop, seed):
     shop.save("business-service", "pay", members=[{"entity": DATABASE}])
     chance, start = random.Random(seed), int(shop.now) + STEP

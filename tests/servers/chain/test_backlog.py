@@ -87,7 +87,7 @@ def read_without_acknowledging(site, event_id):
         eventually(lambda: any(event_id.encode() in message.body for message in consumer.gather()), 120)
 
 
-@pytest.mark.parametrize("redeliveries", [pytest.param(0, marks=pytest.mark.long), SUSPECT_REDELIVERIES])
+@pytest.mark.parametrize("redeliveries", [0, SUSPECT_REDELIVERIES])
 def test_another_problem_passes_a_storm_and_is_applied_once_if_the_worker_dies(site, redeliveries):
     hosts = [check(f"host{host}", 0, parents=["switch"]) for host in range(HOSTS)]
     site.start()

@@ -98,7 +98,7 @@ def last_of(load: Load) -> list[str]:
 
 
 @pytest.mark.main_path
-@pytest.mark.parametrize("process", ["worker", pytest.param("cleaner", marks=pytest.mark.long)])
+@pytest.mark.parametrize("process", ["worker", "cleaner"])
 def test_killing_an_engine_process_loses_and_duplicates_no_event(site, process):
     site.start()
     with load_on(site) as load:

@@ -63,9 +63,7 @@ def play_tick(site, chance):
         site.act(action, name, alarm_id=alarm["_id"], **({"duration": 120} if action == "snooze" else {}))
 
 
-@pytest.mark.parametrize(
-    "seed", [FIRST_SEED, *(pytest.param(FIRST_SEED + more, marks=pytest.mark.long) for more in range(1, 6))]
-)
+@pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + 6))
 def test_the_replay_has_each_page_that_was_sent_with_its_alarm_recipient_and_time(site, seed):
     chance = Random(seed)
     site.configure(*build_configuration())
