@@ -5,6 +5,7 @@ restore_site.yml calls it. One site is kept, until the product, the deployment o
 
 from __future__ import annotations
 
+import hashlib
 import json
 import shutil
 import subprocess
@@ -13,14 +14,22 @@ from concurrent.futures import ThreadPoolExecutor
 
 import hosts
 
-from tests.release.inputs import find_inputs, hash_inputs
-from tests.release.units import Unit
 from tests.support.checkout import files
 
 FOLDER = hosts.CACHE / "saved-site"
 IMAGE = "localhost/canopsis-saved-site"
 STOP_SECONDS = 120
-SOURCES = ("molecule/shared/hosts.py", "molecule/shared/group_vars/canopsis.yml")
+DEPLOYED_FILES = (
+    *("canopsis", "packages", "requirements", "roles", "playbooks", "plugins", "build-install.sh", "setup.*"),
+    *("molecule/shared/hosts.py", "molecule/shared/group_vars", ":!*.md"),
+)
+
+
+def hash_deployed_files() -> str:
+    digest = hashlib.sha256()
+    for name in files(*DEPLOYED_FILES):
+        digest.update(name.encode() + b"\0" + (hosts.ROOT / name).read_bytes())
+    return digest.hexdigest()
 
 
 class SavedSite:
@@ -32,9 +41,7 @@ class SavedSite:
         self._images = {host: f"{IMAGE}:{host}" for host in releases}
         self._variables = hosts.scenario_folder(scenario) / "inventory/group_vars"
         image_ids = hosts.run([self._engine, "image", "inspect", "--format", "{{.Id}}", *blank_images.values()])
-        deployment = Unit(name="saved site", command=(), sources=SOURCES)
-        product = hash_inputs(deployment, find_inputs(deployment, files()))
-        self._inputs = json.dumps([product, image_ids, inventory], sort_keys=True)
+        self._inputs = json.dumps([hash_deployed_files(), image_ids, inventory], sort_keys=True)
 
     def is_current(self) -> bool:
         record = FOLDER / "inputs.json"

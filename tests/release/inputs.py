@@ -79,8 +79,9 @@ def _possible_helpers(name):
                 modules |= {module, *(f"{module}.{alias.name}" for alias in aliases)}
             case ast.Constant(value=str(value)) if _MODULE_NAME.fullmatch(value):
                 modules |= {value, f"{value}.__main__"}
-    # Benchmarks and scenarios import the modules beside them by their bare names.
-    stems = {f"{folder}{module.replace('.', '/')}" for module in modules for folder in ("", f"{path.parent}/")}
+    # Benchmarks and scenarios import their helpers by their bare names.
+    folders = ("", f"{path.parent}/", "molecule/shared/testing/")
+    stems = {f"{folder}{module.replace('.', '/')}" for module in modules for folder in folders}
     paths = {f"{stem}{ending}" for stem in stems for ending in (".py", "/__init__.py")}
     paths |= {f"{path.parent}/{script}" for script in _FILE_NAME.findall(text)}
     if path.name.startswith("test_"):

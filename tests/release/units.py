@@ -109,15 +109,16 @@ def find_units():
 
 
 def _scenario_units():
-    shared = files("molecule/shared", "molecule/images", "molecule/conftest.py")
+    shared = files("molecule/shared", ":!molecule/shared/testing", ":!*/saved_site.py", "molecule/images")
     for path in sorted(ROOT.glob("molecule/*/molecule.yml")):
         scenario = path.parent.name
         sources = files(f"molecule/{scenario}")
         text = "".join((ROOT / name).read_text() for name in sources)
+        saved_site = ["molecule/shared/saved_site.py"] if "restore_site.yml" in text else []
         yield Unit(
             name=f"molecule/{scenario}",
             command=("molecule", "test", "--scenario-name", scenario),
-            sources=(*sources, *shared),
+            sources=(*sources, *shared, *saved_site, "molecule/conftest.py"),
             ignored=() if scenario in SCENARIOS_OF_THE_APPLICATION else APPLICATION,
             share=SEVERAL_HOSTS if "site2" in text or "canopsis2" in text else ONE_HOST,
             uses_browser="playwright" in text,
