@@ -185,6 +185,7 @@ def test_search_offers_suggestions_narrows_by_facets_and_is_kept_in_the_url(admi
     expect(page.locator(".row")).not_to_have_count(1)
 
 
+@pytest.mark.long
 def test_search_supports_negation_and_wildcards(admin, site, group):
     open_alarms(site, group, 4)
     site.send(check(f"{group}-00", 1))
@@ -279,6 +280,7 @@ def test_a_comment_and_a_ticket_are_seen_in_the_row(admin, site, group):
     expect(admin.row("# OPS-12")).to_be_visible()
 
 
+@pytest.mark.long
 def test_search_filters_round_trip_through_the_search_text(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
@@ -378,6 +380,7 @@ def test_searching_for_two_tags_finds_alarms_that_have_both(admin, site, group):
     expect(admin.page.locator(".row")).to_have_text([re.compile("-both")])
 
 
+@pytest.mark.long
 def test_a_new_alarm_appears_at_once_unless_the_pointer_is_in_the_list(admin, site, group):
     page = admin.page
     open_alarms(site, group, 1)
@@ -458,6 +461,7 @@ def test_details_stay_live_and_take_shortcuts_outside_the_search(admin, site, gr
     eventually(lambda: list_acknowledged(site, group) == ["00"])
 
 
+@pytest.mark.long
 def test_a_resolved_row_is_no_longer_selected(admin, site, group):
     open_alarms(site, group, 2)
     admin.open(f"search={group}")
@@ -492,6 +496,7 @@ def test_a_snooze_is_replaced_after_the_dialog_has_named_it(admin, site, group):
     assert (snooze["author"], snooze["until"] - snooze["t"]) == ("some-admin", 3600)
 
 
+@pytest.mark.long
 def test_a_view_is_replaced_only_on_request_and_stays_shared(admin, site, group):
     view = {"id": group, "title": group, "screen": "alarms", "query": {"state": "1"}, "shared": True}
     assert site.web.post("/api/v1/views", view, "admin").status == 201

@@ -56,6 +56,7 @@ def test_a_file_is_planned_applied_and_exported(admin, site):
     expect(page.get_by_text("The site already has this configuration.")).to_be_visible()
 
 
+@pytest.mark.long
 def test_an_invalid_file_or_an_outdated_plan_is_not_applied(admin, site):
     page = admin.page
     admin.open("screen=config")

@@ -86,6 +86,7 @@ def test_the_event_list_opens_without_the_events_that_only_carry_metrics(admin, 
     expect(admin.page.get_by_role("cell", name="only-metrics")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_list_shows_that_it_is_loading_and_then_what_to_do(admin):
     held, placeholder = [], admin.page.locator("main .empty")
     admin.page.route("**/api/v1/tables?*", lambda route: held.append(route), times=1)  # noqa: PLW0108 - Playwright sets an attribute on it

@@ -87,6 +87,7 @@ def test_a_rota_shows_its_new_gaps_on_a_phone(browser, site, session):
         assert not stored(site, ROTA).get("hours")
 
 
+@pytest.mark.long
 def test_a_change_of_hands_is_shown_and_saved_at_once(admin, site):
     page, form = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=notification-rules&item=effect-web")
@@ -109,6 +110,7 @@ def test_a_deletion_shows_its_effect_and_asks_once(admin, site):
     assert site.web.get(RULE).status == 404
 
 
+@pytest.mark.long
 def test_applying_a_file_shows_its_effect_and_asks(admin, site):
     page = admin.page
     admin.open("screen=config")
@@ -122,6 +124,7 @@ def test_applying_a_file_shows_its_effect_and_asks(admin, site):
     assert site.web.get("/api/v1/event-filters/effect").status == 404
 
 
+@pytest.mark.long
 def test_a_change_can_be_saved_when_its_effect_cannot_be_found(admin, site):
     page = admin.page
     page.route("**/paging-effect", lambda route: route.fulfill(status=503, json={"detail": "busy"}))

@@ -20,6 +20,7 @@ def test_console_code_passes_biome():
     run(str(locate("biome", "bin/biome")), "ci", "--error-on-warnings")
 
 
+@pytest.mark.main_path
 def test_shell_scripts_pass_shellcheck():
     run("shellcheck", "--external-sources", "--shell=bash", *shell_files())
 

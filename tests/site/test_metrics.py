@@ -36,6 +36,7 @@ def series(site: LocalSite, search: str) -> list[tuple[str, str]]:
     return [(metric["entity_id"], metric["metric"]) for metric in metrics]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("word", "low", "high"), [("cpu", 0.0, 1e6), ("memory", 0.0, 1e15), ("shortterm", 0.0, 1e4)])
 def test_collectd_reports_plausible_metrics_for_this_host(steady, word, low, high):
     listed_series = eventually(lambda: series(steady, word), 120, f"collectd's {word} is listed")

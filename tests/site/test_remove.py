@@ -56,6 +56,7 @@ class TestMounted:
         assert f"umount {fake.prefix}/var/lib/mongodb" in told
         assert tree(fake.prefix) == before
 
+    @pytest.mark.long
     def test_keep_data_allows_a_disk_mounted_on_the_data_folder(self, fake, tmp_path):
         mounted(fake, tmp_path, "var/lib/mongodb").do("remove", "--keep-data")
         assert not (fake.prefix / "opt").exists()
@@ -66,6 +67,7 @@ class TestMounted:
         assert "a disk is mounted at" in mounted(fake, tmp_path, "var/log").fails("remove", "--keep-data")
         assert tree(fake.prefix) == before
 
+    @pytest.mark.long
     def test_a_disk_mounted_at_or_beside_the_prefix_does_not_block_removal(self, fake, tmp_path):
         """Covers a mount on the prefix itself, and one on a sibling whose name starts the same."""
         mounted(fake, tmp_path, "", "../site-2/var").do("remove", "--yes")
@@ -82,6 +84,7 @@ def mounted(fake: Builder, tmp_path: Path, *paths: str) -> Builder:
     return Builder(fake.checkout, fake.prefix, env={"PATH": f"{tool.parent}:{os.environ['PATH']}"})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("words", [("--yes",), ("--keep-data",)], ids=" ".join)
 def test_remove_keeps_the_dotfiles_of_the_site_user(fake, words):
     """The site's user may log in with its key, and the programs that it runs leave their own files."""

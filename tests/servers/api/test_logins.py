@@ -18,6 +18,8 @@ from tests.servers.api.slapd import GROUPS, PASSWORD, PEOPLE, SEARCHER, Slapd, g
 from tests.support.servers import HOST, RabbitMQ, eventually, free_port
 from tests.support.web import FILES, Web, WebResponse
 
+pytestmark = pytest.mark.long
+
 CONF = """
 [server]
 trusted_proxies = 127.0.0.1
@@ -122,7 +124,6 @@ class TestDirectory:
         assert user is not None
         assert (user.source, user.full_name, user.mail) == ("ldap", "Ann Example", "ann@example.org")
 
-    @pytest.mark.long
     @pytest.mark.parametrize(("name", "password"), [("ann", "wrong"), ("ann", ""), ("*", PASSWORD), ("a)(uid=*", "x")])
     def test_wrong_passwords_and_ldap_filter_injection_are_rejected(self, hosts, name, password):
         assert login(hosts[0], name, password).status == 401

@@ -11,6 +11,8 @@ from canopsis.store.history import event_log
 from canopsis.store.mongo import write
 from tests.servers.business_services.shop import SHOP, WEB, iso
 
+pytestmark = pytest.mark.long
+
 
 def outages(shop, service_id="shop"):
     [report] = shop.get(f"/business-services/{service_id}/sla")
@@ -91,7 +93,6 @@ def test_a_service_on_a_dead_host_is_unavailable_while_it_passes_no_checks(shop,
     assert availability(shop)["critical"] == 630
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("host_check", ["db1", "db1/ping"])
 def test_the_availability_during_a_hosts_outage_stays_the_same_once_its_events_have_expired(shop, host_check):
     shop.save("grouping-rule", "ping", by="host", pattern={"resource": "ping"})
@@ -258,7 +259,6 @@ def test_an_outage_counts_once_its_silent_source_delivers_it(shop):
     assert outages(shop) == [(now - 40, now - 10)]
 
 
-@pytest.mark.long
 def test_cancelling_an_alarm_does_not_interrupt_the_outage(shop):
     began = shop.now
     shop.report(2, "db1/postgres")
@@ -285,7 +285,6 @@ def approach_midnight(shop):
     return midnight
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_accepted", [True, False])
 def test_a_late_event_for_a_closed_period_proposes_a_correction(shop, is_accepted):
     midnight, path = approach_midnight(shop), "/business-services/shop"

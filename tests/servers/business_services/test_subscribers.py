@@ -18,6 +18,8 @@ from tests.servers.business_services.shop import Shop, iso
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
+pytestmark = pytest.mark.long
+
 SITE, API, FORM = "https://status.example.org", "/status-pages/acme", "/status-page/acme/subscribe"
 ANN, BOB = "ann@example.org", "bob@example.org"
 HOUR, DAY = 3600, 86_400

@@ -1,5 +1,6 @@
 """A major incident from its declaration to its review, through the API and the engines."""
 
+import pytest
 from msgspec import structs
 
 from canopsis.store import alarms, notifications, recent_changes, status_pages
@@ -8,6 +9,8 @@ from canopsis.store.history import event_log
 from canopsis.store.incidents import collection, entries
 from canopsis.store.runbooks import runs
 from tests.servers.store.paging_site import at
+
+pytestmark = pytest.mark.long
 
 DAY = 86_400
 UPDATE = {"page": "acme", "title": "Orders fail", "message": "We are looking into it."}

@@ -12,8 +12,9 @@ from canopsis.executors.executor import AnsibleInstallation, JobRequest
 from tests.servers.job_runner.runner_site import is_alive
 from tests.support.servers import eventually
 
+pytestmark = pytest.mark.long
 
-@pytest.mark.long
+
 def test_alarm_text_arrives_unchanged_on_one_host_and_secrets_are_masked(site):
     message = "{{ inventory_hostname }} got <{{ text }}> with {{ shop_password }}"
     site.add_playbook_job({"debug": {"msg": message}}, variables={"text": "{{ output }}"})
@@ -50,7 +51,6 @@ def test_a_missing_playbook_fails_with_advice(site):
     assert "absent.yml is not deployed. Add it to engines_runner_playbooks" in site.run_job().reason
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("end", "state"), [("cancel", "cancelled"), ("timeout", "failed"), ("shutdown", "unknown")])
 def test_ending_a_playbook_kills_its_child_processes(site, monkeypatch, end, state):
     file = site.folder / "pids"
@@ -83,7 +83,6 @@ def test_a_playbook_ends_at_its_timeout_even_if_the_runner_is_frozen(site):
     eventually(lambda: execution.poll().state == "cancelled")
 
 
-@pytest.mark.long
 def test_the_example_deletes_only_old_rotated_logs(site):
     logs = site.folder / "logs"
     logs.mkdir()

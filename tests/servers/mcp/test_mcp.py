@@ -27,6 +27,8 @@ from tests.support.mcp_client import Assistant
 from tests.support.servers import eventually
 from tests.support.web import PASSWORD, key_of, stored_alarm
 
+pytestmark = pytest.mark.long
+
 SETTINGS = WebSettings(secret="a secret", services=frozenset(SERVICES))
 WRITE_TOOLS = {"acknowledge", "comment", "snooze"}
 VERSION = "2026-07-28"
@@ -137,7 +139,6 @@ def test_the_python_client_lists_and_calls_every_tool(site, mode, version):
     assert (alarm["last_comment"]["message"], alarm["snooze"]["until"]) == ("On it", site.now + 4 * 3600)
 
 
-@pytest.mark.long
 def test_the_older_typescript_client_lists_and_calls_every_tool(site, tmp_path):
     install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", tmp_path]
     subprocess.run([*install, "@modelcontextprotocol/sdk@1.32.3"], check=True)

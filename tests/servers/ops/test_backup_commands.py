@@ -137,6 +137,7 @@ def test_a_migration_uses_the_backup_that_the_upgrade_has_just_taken(host, data,
     assert archives(host) == [archive]
 
 
+@pytest.mark.long
 def test_a_migration_changes_nothing_until_its_backup_succeeds(host, data, run, tmp_path):
     make_outdated(data)
     host.write("var/backups", "a file in place of the folder")
@@ -146,6 +147,7 @@ def test_a_migration_changes_nothing_until_its_backup_succeeds(host, data, run, 
     assert migrations.version(data) == migrations.VERSION and len(list((tmp_path / "nas").iterdir())) == 1
 
 
+@pytest.mark.long
 def test_a_migration_backs_up_on_the_host_if_the_configured_folder_is_unavailable(host, data, run):
     make_outdated(data)
     host.write("etc/backup.conf", f"[backup]\nfolder={host.write('nas', 'a file in place of the folder')}\n")
@@ -153,6 +155,7 @@ def test_a_migration_backs_up_on_the_host_if_the_configured_folder_is_unavailabl
     assert archived_versions(host, run) == [5]
 
 
+@pytest.mark.long
 def test_a_prepared_migration_takes_its_backup_while_old_engines_run_and_its_steps_after_they_stop(
     host, data, run, monkeypatch
 ):
@@ -188,6 +191,7 @@ def days_events_are_kept(db):
     return db.event_log.index_information()["time_to_live"]["expireAfterSeconds"] / DAY
 
 
+@pytest.mark.long
 def test_a_restore_and_later_migrations_keep_the_longer_retention_of_the_backup(data, run):
     keep_events(data, days=60)
     data.event_log.insert_many({"at": datetime.now(UTC) - timedelta(days=40)} for _ in range(50))
@@ -277,6 +281,7 @@ def test_the_newest_backups_stay_and_a_failure_is_recorded_until_one_succeeds(ho
     assert not record.read(host.prefix).failure
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("data")
 def test_the_schedule_creates_backups_repeatedly(host):
     host.write("etc/backup.conf", "[backup]\nevery=0.1s\nwait=1s\nkeep=0\n")

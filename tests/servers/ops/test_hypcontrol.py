@@ -13,6 +13,8 @@ from canopsis.ops.wait import until
 from tests.servers.ops.scratch_host import LISTEN, SERVICES, WAIT, Host
 from tests.support.servers import free_port
 
+pytestmark = pytest.mark.long
+
 STAMP = """
 import pathlib, signal, sys, time
 def note(what):
@@ -104,7 +106,6 @@ def stop(host: Host) -> bool:
     return hypcontrol.stop(host.prefix, host.say)
 
 
-@pytest.mark.long
 def test_sections_start_in_order_and_stop_in_reverse(site):
     log = stamped(site)
     assert site_start(site)
@@ -119,7 +120,6 @@ def test_sections_start_in_order_and_stop_in_reverse(site):
     assert set(ended[3:]) == {"mongodb", "rabbitmq-server"}
 
 
-@pytest.mark.long
 def test_a_failed_service_prevents_later_sections_from_starting(site):
     site.program("rabbitmq-server", "raise SystemExit('port taken')", startsecs=10, startretries=0, autostart=False)
     for name in ("webserver", "engine-cleaner", "engine-worker"):
@@ -141,7 +141,6 @@ def test_a_service_without_a_program_file_is_refused_before_anything_starts(site
     assert not daemon.answers(site.prefix)
 
 
-@pytest.mark.long
 def test_a_service_without_a_program_file_does_not_prevent_a_stop(site):
     assert site_start(site)
     site.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n[frontend]\nservices = removed\n")
@@ -172,7 +171,6 @@ class TestKilledSupervisord:
         assert all(len(pids) == 1 for pids in after.values())
         assert not {pid for pids in before.values() for pid in pids} & {pid for pids in after.values() for pid in pids}
 
-    @pytest.mark.long
     def test_an_orphaned_database_is_stopped_cleanly_and_after_the_other_programs(self, site):
         log = stamped(site)
         site_start(site)
@@ -197,7 +195,6 @@ class TestKilledSupervisord:
         assert stop(site)
         assert site.pids() == {}
 
-    @pytest.mark.long
     def test_an_orphan_that_ignores_its_stop_signal_is_killed(self, host):
         host.program("collectd", DEAF, stopwaitsecs=1)
         services.start(host.prefix, "collectd", host.say)
@@ -208,7 +205,6 @@ class TestKilledSupervisord:
         assert host.pids()["collectd"] != old
         assert len(host.pids()["collectd"]) == 1
 
-    @pytest.mark.long
     def test_an_orphan_is_stopped_with_its_configured_signal(self, host):
         # supervisord is dead when the signal comes, so the program may not write to it.
         host.program("collectd", QUIT, stopsignal="QUIT")
@@ -218,7 +214,6 @@ class TestKilledSupervisord:
         assert orphans.end(host.prefix, programs.read_all(host.prefix), host.say) == ["collectd"]
         assert (host.prefix.path / "opt/collectd.py.quit").exists()
 
-    @pytest.mark.long
     def test_the_child_processes_of_an_orphan_are_stopped_too(self, host):
         host.program("rabbitmq-server", PARENT)
         services.start(host.prefix, "rabbitmq-server", host.say)
@@ -229,7 +224,6 @@ class TestKilledSupervisord:
         services.start(host.prefix, "rabbitmq-server", host.say)
         assert until(lambda: len(host.pids().get("rabbitmq-server", [])) == 2, 60)
 
-    @pytest.mark.long
     def test_recovering_one_installation_does_not_restart_another_on_the_same_host(self, host, site):
         assert host is site
         other = Host(type(host.prefix)(Path(f"{host.prefix.path}-other")))
@@ -252,7 +246,6 @@ class TestKilledSupervisord:
 class TestCommand:
     """The command itself, as a process with an exit code."""
 
-    @pytest.mark.long
     def test_hypcontrol_exit_codes_follow_the_host_through_start_and_stop(self, site):
         assert site.command("hypcontrol", "status").returncode == 1
         assert site.command("hypcontrol", "start").returncode == 0
@@ -270,7 +263,6 @@ class TestCommand:
         assert site.command("hypcontrol", "stop").returncode == 0
         assert site.command("hypcontrol", "status").returncode == 1
 
-    @pytest.mark.long
     def test_hypcontrol_start_reports_and_replaces_orphaned_programs(self, site):
         site.command("hypcontrol", "start")
         site.kill_supervisord()

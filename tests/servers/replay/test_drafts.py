@@ -9,6 +9,8 @@ from canopsis.store.history import event_log
 from canopsis.store.replay import runs
 from tests.servers.store.clockwork import START
 
+pytestmark = pytest.mark.long
+
 HOUR, DAY = 3600, 86_400
 RULE = {"kind": "notification-rule", "id": "critical", "pattern": {"state": 2}, "after": 30, "to": ["contact:ann"]}
 
@@ -45,7 +47,6 @@ def reasons(result):
     return {caveat["reason"]: caveat for caveat in result["caveats"]}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_log", [True, False], ids=["from the event log", "from the alarms alone"])
 def test_an_added_escalation_pages_only_where_nobody_had_acknowledged(site, has_log):
     fail(site, "web/acked", 1800, ack_after=120, then=DAY)
@@ -68,7 +69,6 @@ def test_an_added_escalation_pages_only_where_nobody_had_acknowledged(site, has_
     assert [site.db[name].count_documents({}) for name in (notifications.COLLECTION, rules.COLLECTION)] == stored
 
 
-@pytest.mark.long
 def test_delays_filters_windows_and_new_people_of_a_draft_are_replayed(site):
     fail(site, "web/short", 120)
     fail(site, "lab/disk", 600)

@@ -51,6 +51,7 @@ def test_a_unique_index_allows_only_one_open_alarm_per_entity(db):
     )
 
 
+@pytest.mark.long
 def test_ttl_indexes_follow_the_retention_settings(db):
     migrations.ensure(db, Retention(events=100, metrics_hourly=300, dead_letters=400))
     expiries = {name: expiry(db, name) for name in ("event_log", "metrics_hourly", "dead_letters")}
@@ -58,6 +59,7 @@ def test_ttl_indexes_follow_the_retention_settings(db):
     assert db.sessions.index_information()["expiry"]["expireAfterSeconds"] == 0
 
 
+@pytest.mark.long
 def test_a_time_to_live_can_be_changed(db):
     migrations.ensure(db)
     changes = migrations.ensure(db, Retention(events=60), shorten_retention=True)
@@ -82,6 +84,7 @@ def test_retention_is_not_shortened_without_consent(db):
     ]
 
 
+@pytest.mark.long
 def test_a_missing_ttl_index_does_not_delete_old_documents_without_consent(db):
     db.dead_letters.insert_one({"received": days_ago(40)})
     migrations.ensure(db)
@@ -93,6 +96,7 @@ def test_a_missing_ttl_index_does_not_delete_old_documents_without_consent(db):
     assert pending_cuts(db, Retention()) == []
 
 
+@pytest.mark.long
 @pytest.mark.own_server("mongodb")
 def test_documents_past_their_retention_are_deleted(db):
     migrations.ensure(db, Retention(events=0))
@@ -100,18 +104,21 @@ def test_documents_past_their_retention_are_deleted(db):
     eventually(lambda: db.event_log.count_documents({}) == 0)
 
 
+@pytest.mark.long
 def test_an_index_with_an_outdated_key_is_rebuilt(db):
     db.alarms.create_index([("entity_id", -1)], name="by_entity")
     assert "index alarms.by_entity" in migrations.ensure(db)
     assert db.alarms.index_information()["by_entity"]["key"] == [("entity_id", 1), ("created", 1), ("_id", 1)]
 
 
+@pytest.mark.long
 def test_a_missing_index_is_made_again(db):
     migrations.ensure(db)
     db.alarms.drop_index("one_open")
     assert migrations.ensure(db) == ["index alarms.one_open"]
 
 
+@pytest.mark.long
 def test_only_one_of_several_concurrent_migrations_makes_changes(db, mongodb):
     results: list[list[str]] = []
 
@@ -128,6 +135,7 @@ def test_only_one_of_several_concurrent_migrations_makes_changes(db, mongodb):
     assert sorted(bool(changes) for changes in results) == [False] * 5 + [True], "exactly one did the work"
 
 
+@pytest.mark.long
 def test_migration_waits_for_a_lock_held_by_another_process(db):
     assert leases.take(db, "migration", "another", 60)
     with pytest.raises(StoreError, match="another process has been migrating"):
@@ -136,11 +144,13 @@ def test_migration_waits_for_a_lock_held_by_another_process(db):
     assert migrations.ensure(db, wait=0.5)
 
 
+@pytest.mark.long
 def test_a_dead_process_does_not_hold_the_lock_for_ever(db):
     assert leases.take(db, "migration", "dead", 1.0)
     assert migrations.ensure(db, wait=20.0)
 
 
+@pytest.mark.long
 def test_the_lock_is_kept_while_a_step_is_slow(db, monkeypatch):
     monkeypatch.setattr(migrations, "_LEASE_SECONDS", 6.0)
     inside, leave = threading.Event(), threading.Event()
@@ -188,6 +198,7 @@ def test_steps_run_once_in_order_on_an_old_database(db, monkeypatch):
     assert ran == [NEXT, NEXT + 1]
 
 
+@pytest.mark.long
 def test_migration_adds_timers_to_old_open_alarms_and_resumes_after_an_interruption(db):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": 2}})
@@ -205,6 +216,7 @@ def test_migration_adds_timers_to_old_open_alarms_and_resumes_after_an_interrupt
     assert wake_times == {"ok": 7.0, "cancelled": 7.0, "burning": None, "resolved": None, "done": 90.0}
 
 
+@pytest.mark.long
 def test_users_of_an_older_release_keep_their_role(db):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": 5}})
@@ -216,6 +228,7 @@ def test_users_of_an_older_release_keep_their_role(db):
     ]
 
 
+@pytest.mark.long
 def test_migration_expires_alarms_with_outdated_alert_ids_within_a_day(db):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": 6}})
@@ -246,6 +259,7 @@ def test_migration_expires_alarms_with_outdated_alert_ids_within_a_day(db):
     assert (alarms_by_id["burning"]["rev"], alarms_by_id["snoozed"]["wake_at"]) == (2, 5.0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("version", "name"), [(3, "by_last_event"), (4, "by_state")])
 def test_migration_drops_obsolete_alarm_indexes(db, version, name):
     migrations.ensure(db)
@@ -256,6 +270,7 @@ def test_migration_drops_obsolete_alarm_indexes(db, version, name):
     assert migrations.ensure(db) == []
 
 
+@pytest.mark.long
 def test_an_obsolete_index_is_dropped_even_if_the_schema_version_is_current(db):
     migrations.ensure(db)
     facts = dict.fromkeys(("infos", "team", "owner", "parents"), 1)
@@ -264,6 +279,7 @@ def test_an_obsolete_index_is_dropped_even_if_the_schema_version_is_current(db):
     assert migrations.ensure(db) == []
 
 
+@pytest.mark.long
 def test_the_indexes_of_facts_replace_those_of_1_1_0(db):
     migrations.ensure(db)
     replacements = ["by_infos", "by_team", "by_owner", "by_parents"]
