@@ -48,6 +48,8 @@ SEPARATE_FILES = {
 }
 """Test files that are a unit of their own, with their shares. The other long tests are one unit for each folder."""
 
+FOLDERS_THAT_WAIT = ("servers/alertmanager_oracle", "servers/slack")
+
 TESTS_OF_THE_DEPLOYMENT = (
     *("unit/deploy", "unit/roles", "servers/deploy*", "site/test_packages.py", "site/test_installations.py"),
     *("site/test_canopsis_only_update.py", "site/test_certificate_renewal.py", "site/test_image.py"),
@@ -142,7 +144,7 @@ def _test_units():
             command=("pytest", "--size", "release", "--verbose", "--durations", "10", "-raP", *test_files),
             sources=tuple(test_files),
             ignored=ignored if _matches(name, TESTS_THAT_USE_ANSIBLE) else ANSIBLE,
-            share=SEPARATE_FILES.get(name, WORKS),
+            share=SEPARATE_FILES.get(name, WAITS if name in FOLDERS_THAT_WAIT else WORKS),
             uses_browser=name.startswith("console"),
             uses_containers=name == "site/test_image.py",
             takes_seed=name in TESTS_WITH_A_SEED,
