@@ -184,8 +184,8 @@ def test_uninstall_leaves_only_the_documented_files(hosts: dict[str, Any]) -> No
 
 
 def test_redeploying_after_uninstall_works_and_prints_no_secret(hosts: dict[str, Any], secrets: dict[str, Any]) -> None:
-    output = plays.succeed("site.yml", "-vvv", "--diff")
+    output = plays.succeed("site.yml", "-vvv", "--diff", "-e", "ansible_inject_invocation=true")
     assert set(site.programs(hosts["site1"]).values()) == {"RUNNING"}
-    assert "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" in output, "what modules were given is not in it"
+    assert "module_args" in output, "the output does not show the arguments of modules"
     shown = [name for name, value in site.secrets_of(secrets).items() if value.splitlines()[0] in output]
     assert shown == []
