@@ -55,6 +55,12 @@ def hash_inputs(unit, inputs):
     return digest.hexdigest()[:12]
 
 
+def forget_sources():
+    """Make ``find_inputs`` read the test code again."""
+    _possible_helpers.cache_clear()
+    _read_text.cache_clear()
+
+
 def _with_helpers(sources, all_files):
     """Return ``sources``, and the test code that they use directly or through each other."""
     code, pending = set(sources), list(sources)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 from canopsis.ops.wait import until
-from tests.release.inputs import find_inputs, hash_inputs
+from tests.release.inputs import find_inputs, forget_sources, hash_inputs
 from tests.release.process import UnitProcess
 from tests.release.results import UnitResult, cache_result, load_results, track_results
 from tests.release.schedule import Job, choose_next, estimate_seconds, sort_jobs
@@ -18,6 +18,7 @@ LOG_LINES_SHOWN = 40
 
 
 def find_jobs(units):
+    forget_sources()
     all_files = files()
     inputs = {unit.name: find_inputs(unit, all_files) for unit in units}
     hashes = {unit.name: hash_inputs(unit, inputs[unit.name]) for unit in units}
@@ -89,6 +90,9 @@ class ReleaseRun:
     def _start_units(self, seconds_left):
         while job := choose_next(self._waiting, [process.job for process in self._running], seconds_left):
             self._waiting.remove(job)
+            # In a long run, the files may have been edited since the plan.
+            [job] = find_jobs([job.unit])
+            self._jobs[job.unit.name] = job
             self._running.append(UnitProcess(job, _choose_seed(job)))
             _print(f"started    {'':8}  {job.unit.name}")
 

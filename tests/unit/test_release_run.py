@@ -206,10 +206,10 @@ class TestRun:
         assert checkout.run("a", "--minutes", "0.03") == (1, "a")
         assert "stale" in checkout.output.partition("have not passed")[2]
 
-    def test_a_pass_does_not_count_if_an_input_was_edited_meanwhile(self, checkout):
-        checkout.commit(a="echo true >>b.sh")
-        assert checkout.run("a") == (1, "a")
-        assert json.loads((checkout.folder / "tests/release/results.json").read_text()) == {}
+    def test_a_pass_does_not_count_if_an_input_was_edited_while_the_unit_ran(self, checkout):
+        checkout.commit(a="echo >>b.sh")
+        assert checkout.run("a", "b") == (1, "ab")
+        assert json.loads((checkout.folder / "tests/release/results.json").read_text()).keys() == {"b"}
 
     def test_a_mistyped_unit_is_rejected_with_the_nearest_names(self, checkout):
         assert checkout.run("bb") == (2, "")
