@@ -72,6 +72,19 @@ def test_every_file_that_is_named_as_a_unit_exists():
     assert [name for name in SEPARATE_FILES if not (ROOT / "tests" / name).is_file()] == []
 
 
+@pytest.mark.full
+@pytest.mark.main_path
+def test_every_long_test_can_be_imported_and_belongs_to_a_unit(units):
+    """No other run before a landing imports the files that have only long tests."""
+    command = [sys.executable, "-m", "pytest", "--size", "release", "--collect-only", "--quiet", "--assert=plain"]
+    done = subprocess.run(command, cwd=ROOT, env=ENVIRON, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-4000:]
+    collected = {line.partition("::")[0] for line in done.stdout.splitlines() if "::" in line}
+    files_by_unit = {unit.name: unit.sources for unit in units.values() if unit.command[0] == "pytest"}
+    assert collected - set().union(*files_by_unit.values()) == set()
+    assert [name for name, test_files in files_by_unit.items() if collected.isdisjoint(test_files)] == []
+
+
 def job_of(name, *, passed=True, finished=None, seconds=60, **unit):
     latest = finished and UnitResult(passed=passed, inputs="old", seconds=seconds, finished=finished)
     return Job(unit=Unit(name=name, command=(), **unit), inputs=[], input_hash="new", latest=latest)

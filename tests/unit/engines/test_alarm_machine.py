@@ -370,7 +370,8 @@ class Worker(RuleBasedStateMachine):
 
 
 @pytest.mark.full
-def test_every_event_is_applied_exactly_once_and_in_order(monkeypatch):
+@pytest.mark.parametrize("profile", ["short", pytest.param("release", marks=pytest.mark.long)])
+def test_every_event_is_applied_exactly_once_and_in_order(monkeypatch, profile):
     monkeypatch.setattr(core_steps, "MAX_INLINE_STEPS", 4)
     monkeypatch.setattr(core_steps, "MAX_SEGMENT_STEPS", 7)
-    run_state_machine_as_test(Worker, settings=settings())
+    run_state_machine_as_test(Worker, settings=settings.get_profile(profile))
