@@ -21,7 +21,9 @@ ANSIBLE = ("roles/", "playbooks/", "plugins/", "inventories/", "site.yml", "ansi
 
 SEPARATE_FILES = {
     "console/story/test_story.py": WORKS,
-    "console/test_gateway.py": WORKS,
+    "console/test_alarms.py": WORKS,
+    "console/test_every_form.py": WORKS,
+    "console/test_screens.py": WORKS,
     "servers/alertmanager_oracle/test_alertmanager_oracle.py": SEVERAL_HOSTS,
     "servers/business_services/test_independent_count.py": WORKS,
     "servers/business_services/test_stopped_site.py": WAITS,
@@ -133,10 +135,12 @@ def _scenario_units():
 def _test_units():
     files_by_unit = defaultdict(list)
     for name in files("tests/**/test_*.py"):
-        if may_have_release_tests((ROOT / name).read_text()):
-            path = PurePosixPath(name).relative_to("tests")
-            folder = "/".join(path.parent.parts[:2])
-            files_by_unit[str(path) if str(path) in SEPARATE_FILES else folder].append(name)
+        source, path = (ROOT / name).read_text(), PurePosixPath(name).relative_to("tests")
+        if may_have_release_tests(source):
+            # Such a file shares little with the others, which together would take an hour.
+            has_own_console_site = path.parts[0] == "console" and "\ndef site(" in source
+            is_separate = str(path) in SEPARATE_FILES or has_own_console_site
+            files_by_unit[str(path) if is_separate else "/".join(path.parent.parts[:2])].append(name)
     for name, test_files in files_by_unit.items():
         ignored = APPLICATION if _matches(name, TESTS_OF_THE_DEPLOYMENT) else ()
         unit = Unit(
