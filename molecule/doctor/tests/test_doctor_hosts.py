@@ -100,7 +100,8 @@ def test_a_bundle_has_status_logs_and_configuration_of_every_host_and_no_secret(
     spilled = f"spilled {hidden['mongodb_engines_password']} and {hidden['rabbitmq_erlang_cookie']} here"
     for host in hosts.values():
         site.as_user(host, f"tee {site.PREFIX}/var/log/careless.log <<'END'\n{spilled}\nEND\n")
-    output = plays.succeed(BUNDLE, "-vvv", "-e", f"support_folder={tmp_path / 'support'}")
+    verbose = ("-vvv", "-e", "ansible_inject_invocation=true")
+    output = plays.succeed(BUNDLE, *verbose, "-e", f"support_folder={tmp_path / 'support'}")
     bundles = unpacked(tmp_path / "support")
     assert bundles.keys() == hosts.keys()
     for name, files in bundles.items():

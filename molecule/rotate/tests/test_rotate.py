@@ -23,6 +23,7 @@ PORTS = (8082, 5672, 27017)
 PLAYBOOK = "playbooks/rotate-secrets.yml"
 MAIN = "import sys; from canopsis.cli.deploy import main; sys.exit(main())"
 OLD = "/var/tmp/authority-before.pem"  # noqa: S108  on a test host
+VERBOSE = ("-vvv", "-e", "ansible_inject_invocation=true")
 BEFORE, STEP = 40, 75
 """The approximate number of tasks before the first rotation step, and the minimum number in each step."""
 
@@ -130,7 +131,7 @@ def test_a_rotation_under_load_completes_after_a_lost_host_and_two_killed_runs(h
 
     def lose_a_host() -> None:
         # The lost host lacks the new cookie, but has the keyfile and accounts of the first step.
-        run = mishaps.watch(command("-vvv"), "Look for the data of a node", lambda _: mishaps.switch_off("site3"))
+        run = mishaps.watch(command(*VERBOSE), "Look for the data of a node", lambda _: mishaps.switch_off("site3"))
         try:
             assert run.code != 0
             assert "run the same command again" in run.output[-500:]
@@ -142,7 +143,7 @@ def test_a_rotation_under_load_completes_after_a_lost_host_and_two_killed_runs(h
 
     def kill_a_run(finished_steps: int) -> None:
         task = BEFORE + finished_steps * STEP + chance.randrange(1, STEP - 10)
-        run = mishaps.watch(command("-vvv"), task, mishaps.kill)
+        run = mishaps.watch(command(*VERBOSE), task, mishaps.kill)
         sys.stdout.write(f"killed in {run.struck}\n")
         assert run.struck, run.output[-5000:]
         outputs.append(run.output)
@@ -154,7 +155,7 @@ def test_a_rotation_under_load_completes_after_a_lost_host_and_two_killed_runs(h
         kill_a_run(finished_steps=1)
         assert "leaves out site3" in plays.refuse("site.yml", "--limit", "site1,site2")
         plays.succeed("site.yml")
-        outputs.append(finish("-vvv"))
+        outputs.append(finish(*VERBOSE))
 
     under_load(hosts, "rotation", 1.0, work)
     all_moved(hosts, old, made)

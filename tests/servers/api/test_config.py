@@ -409,7 +409,7 @@ def play(web, folder: Path, *options: str, **variables: object) -> str:
     playbook = [sys.executable, "-m", "ansible", "playbook", "-i", "one,two", "-c", "local", "--diff", "-vvv"]
     environment = os.environ | {"ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"), "ANSIBLE_HOME": str(folder / "home")}
     environment["ANSIBLE_INVENTORY_ENABLED"] = "host_list"
-    arguments = [*playbook, *options, str(folder / "play.yml")]
+    arguments = [*playbook, "-e", "ansible_inject_invocation=true", *options, str(folder / "play.yml")]
     done = subprocess.run(
         arguments, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
