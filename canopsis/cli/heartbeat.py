@@ -6,6 +6,7 @@ import select
 import subprocess
 import sys
 import time
+from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from math import inf
@@ -15,9 +16,10 @@ from urllib.parse import quote
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error
 from canopsis.cli.send_options import add_retry, direct_sender_of
 from canopsis.client.apiclient import PREFIX
+from canopsis.core.masking import hide_secrets
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
-from canopsis.errors import CanopsisError
+from canopsis.errors import CanopsisError, truncate
 
 EXAMPLES = """
 canopsis heartbeat backup -- /usr/local/bin/backup --full   run the job, report its exit code, and exit with it
@@ -29,7 +31,7 @@ canopsis rules list --kind heartbeat                        every heartbeat, wit
 _NOT_FOUND, _NOT_RUNNABLE, _SIGNALLED = 127, 126, 128
 """The exit codes that a shell uses for these cases."""
 
-_MAX_ERROR_LINES, _MAX_ERROR_BYTES = 10, 2000
+_MAX_ERROR_LINES, _MAX_LINE_BYTES, _MAX_LINE_LENGTH = 10, 4096, 200
 _PIPE_BYTES = 65_536
 _POLL_SECONDS = 0.5
 
@@ -39,7 +41,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis heartbeat``. Exit with a failed job's exit code, or with 0 once the heartbeat is accepted."""
     args, job = _parse(list(sys.argv[1:] if argv is None else argv))
     # Run the job first, so that an unreachable server or a broken client.conf cannot prevent it.
-    code, summary = _run(job, reports_errors=not args.no_stderr) if job else (DONE, "")
+    code, summary = _run(job, reports_errors=args.stderr) if job else (DONE, "")
     try:
         _report(args, code, args.message or summary)
     except CanopsisError as error:
@@ -54,14 +56,15 @@ def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
     parse.add_argument("name", metavar="NAME", help="the id of the heartbeat")
     parse.add_argument("--message", default="", help="the output (default: the job's name and duration)")
     parse.add_argument("--state", choices=STATES, help="report this state, whatever the job's exit code")
-    parse.add_argument("--no-stderr", action="store_true", help="do not report what a failed job wrote to stderr")
+    about = "also report the last lines that a failed job wrote to stderr (default: no, they may hold secrets)"
+    parse.add_argument("--stderr", action=argparse.BooleanOptionalAction, default=False, help=about)
     add_retry(parse)
     cut = argv.index("--") if "--" in argv else len(argv)
     return parse.parse_args(argv[:cut]), argv[cut + 1 :]
 
 
 def _run(job: Sequence[str], *, reports_errors: bool) -> tuple[int, str]:
-    """Run a job, and return its exit code and a summary. That of a failed job ends with its last error messages.
+    """Run a job, and return its exit code and a summary, which can end with the last error messages of a failed job.
 
     The job inherits stdin and stdout, and has no limit on its run time or output.
     """
@@ -77,33 +80,36 @@ def _run(job: Sequence[str], *, reports_errors: bool) -> tuple[int, str]:
     code = process.returncode
     # Omit the arguments, which may contain secrets.
     summary = f"{Path(job[0]).name} {'failed after' if code else 'ran for'} {text_of(time.monotonic() - begun)}"
-    lines = [line.strip() for line in errors.splitlines() if line.strip()][-_MAX_ERROR_LINES:]
+    lines = [truncate(hide_secrets(line.strip()), _MAX_LINE_LENGTH) for line in errors.splitlines() if line.strip()]
+    lines = lines[-_MAX_ERROR_LINES:]
     if code and lines:
         summary = "\n".join([f"{summary}: {lines[-1]}", *(lines if len(lines) > 1 else ())])
     return code if code >= 0 else _SIGNALLED - code, summary
 
 
 def _copy_errors(process: subprocess.Popen[bytes]) -> str:
-    """Pass a job's stderr on until the job ends, and return the end of it."""
-    tail = b""
+    """Pass a job's stderr on until the job ends, and return its last lines."""
+    if process.stderr is None:
+        return ""
+    lines = deque([b""], _MAX_ERROR_LINES + 1)
     stop_at = inf
-    while process.stderr is not None and time.monotonic() < stop_at:
-        has_ended = process.poll() is not None
-        if has_ended:
-            # A program that the job left running in the background can keep the pipe open, and go on writing.
+    while time.monotonic() < stop_at:
+        if process.poll() is not None:
             stop_at = min(stop_at, time.monotonic() + _POLL_SECONDS)
-        if not select.select([process.stderr], [], [], 0 if has_ended else _POLL_SECONDS)[0]:
-            if has_ended:
-                break
+        if not select.select([process.stderr], [], [], _POLL_SECONDS)[0]:
             continue
         chunk = os.read(process.stderr.fileno(), _PIPE_BYTES)
         if not chunk:
             break
-        tail = (tail + chunk)[-_MAX_ERROR_BYTES:]
+        # A secret is recognised by what precedes it, so a long line loses its end.
+        lines.extend([line[:_MAX_LINE_BYTES] for line in (lines.pop() + chunk).split(b"\n")])
         with suppress(OSError):  # A full log must not stop the job.
             sys.stderr.buffer.write(chunk)
             sys.stderr.buffer.flush()
-    return tail.decode(errors="replace")
+    else:
+        # The job has left a program running, which would die of SIGPIPE if nobody read its errors.
+        subprocess.Popen(["cat"], stdin=process.stderr, stdout=sys.stderr.fileno())
+    return b"\n".join(lines).decode(errors="replace")
 
 
 def _report(args: argparse.Namespace, code: int, message: str) -> None:

@@ -3,6 +3,7 @@
 import pytest
 
 from canopsis.cli.heartbeat import main
+from tests.support.servers import eventually
 
 
 def test_heartbeat_without_a_job_is_sent_silently(api, capfd):
@@ -51,20 +52,31 @@ FAILING_JOB = ["sh", "-c", "seq 5000 >&2; echo 'disk is full' >&2; exit 3"]
 
 def test_a_failed_job_is_reported_with_its_last_errors_and_keeps_its_own_stderr(api, capfd):
     api.answer([], 202)
-    assert main(["backup", "--", *FAILING_JOB]) == 3
+    assert main(["backup", "--stderr", "--", *FAILING_JOB]) == 3
     output, *more = api.asked[0].body.decode().splitlines()
     assert output.endswith(": disk is full")
     assert more[-2:] == ["5000", "disk is full"]
     assert len(capfd.readouterr().err.splitlines()) == 5001
 
 
-@pytest.mark.parametrize("argv", [["--no-stderr", "--", *FAILING_JOB], ["--", "sh", "-c", "echo 'disk is full' >&2"]])
-def test_errors_are_not_reported_for_a_job_that_succeeds_or_on_request(api, argv):
+@pytest.mark.parametrize("argv", [["--", *FAILING_JOB], ["--stderr", "--", "sh", "-c", "echo 'disk is full' >&2"]])
+def test_errors_are_reported_only_on_request_and_for_a_failed_job(api, argv):
     api.answer([], 202)
     main(["backup", *argv])
     assert b"disk is full" not in api.asked[0].body
 
 
-def test_a_program_that_the_job_leaves_running_does_not_delay_the_report(api):
+def test_reported_errors_have_no_credentials(api):
     api.answer([], 202)
-    assert main(["backup", "--", "sh", "-c", "(while echo busy >&2; do :; done) & exit 4"]) == 4
+    main(["backup", "--stderr", "--", "sh", "-c", "echo 'cannot reach postgres://app:s3cret@db1/shop' >&2; exit 1"])
+    assert api.asked[0].body.endswith(b"cannot reach postgres://***@db1/shop")
+
+
+@pytest.mark.parametrize("options", [[], ["--stderr"]])
+def test_a_program_that_the_job_leaves_running_neither_delays_the_report_nor_dies(api, tmp_path, options):
+    api.answer([], 202)
+    reported, alive = tmp_path / "reported", tmp_path / "alive"
+    program = f"until [ -e {reported} ]; do echo busy >&2; sleep 0.02; done; echo later >&2; touch {alive}"
+    assert main(["backup", *options, "--", "sh", "-c", f"({program}) & exit 4"]) == 4
+    reported.touch()
+    eventually(alive.exists)
