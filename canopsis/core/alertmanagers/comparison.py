@@ -70,6 +70,7 @@ class _Sighting(NamedTuple):
     running_since: str
     ends: float
     was_suppressed: bool
+    key: AlertKey
 
 
 @dataclass(slots=True)
@@ -96,18 +97,25 @@ class Comparison:
             self.interrupt()
         by_key = {key_of(alert): alert for alert in reading.alerts}
         by_labels = {key.labels: alert for key, alert in by_key.items()}
+        by_fingerprint = {alert.fingerprint: alert for alert in reading.alerts}
 
         changes, sightings, missing_since = [], {}, {}
         for tracked in tracked_alerts:
             key = tracked.key
-            remote = by_key.get(key)
+            # The event filter can have changed either the labels or the fingerprint.
+            fingerprint = tracked.alert.source_key or tracked.alert.fingerprint
+            remote = by_key.get(key) or by_key.get(AlertKey(fingerprint, key.replica))
+            if remote is None and not key.replica:
+                remote = by_fingerprint.get(fingerprint)
             if remote is None and len(reporters_of(tracked.alert)) == 1:
                 # Another replica may have taken over during a silence, when the webhook reports nothing.
-                remote = by_labels.get(key.labels)
+                remote = by_labels.get(key.labels) or by_labels.get(fingerprint)
             if remote is not None:
                 self.is_confirmed = True
                 is_suppressed = remote.status.state == "suppressed"
-                sightings[key] = _Sighting(reading.running_since, remote.ends_at.timestamp(), is_suppressed)
+                sightings[key] = _Sighting(
+                    reading.running_since, remote.ends_at.timestamp(), is_suppressed, key_of(remote)
+                )
                 silence = _find_silence(remote, reading, source=tracked.reporter.source)
                 if silence != tracked.reporter.silence:
                     changes.append(_change(tracked, reading.at, silence=silence))
@@ -118,7 +126,8 @@ class Comparison:
             missing_since[key] = max(self._missing_since.get(key, reading.at), tracked.reporter.last_seen)
             expires_by_itself = tracked.reporter.ends is not None
             if not expires_by_itself and self._has_ended(sightings.get(key), missing_since[key], reading):
-                changes.append(_change(tracked, reading.at, has_ended=True))
+                labels = sightings[key].key.labels if key in sightings else key.labels
+                changes.append(_change(tracked._replace(key=key._replace(labels=labels)), reading.at, has_ended=True))
         self._sightings, self._missing_since = sightings, missing_since
         return changes
 

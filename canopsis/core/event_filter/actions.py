@@ -69,7 +69,13 @@ class RemoveAction(_Action, tag="remove"):
         target, value = Target(self.field, f"{where}.field"), self.value
         if value is None:
             return lambda draft: draft.remove(target)
-        return lambda draft: draft.write(target, [item for item in _list_at(draft, target) if item != value])
+
+        def apply(draft: EventDraft) -> None:
+            draft.write(target, [item for item in _list_at(draft, target) if item != value])
+            if target.path == "tags":
+                draft.remove_labels_of([value])
+
+        return apply
 
 
 def _list_at(draft: EventDraft, target: Target) -> list[Any]:
@@ -163,6 +169,7 @@ class TagsAction(_Action, tag="tags"):
             values = draft.values()
             kept = [tag for tag in _list_at(draft, target) if tag not in removed]
             draft.write(target, [*kept, *(template.render(values) for template in added)])
+            draft.remove_labels_of(removed)
 
         return apply
 
@@ -199,6 +206,13 @@ class LookupAction(_Action, tag="lookup"):
                     raise RuleFailure(f"table {self.table} has no {column} for {shorten(row_key)}; add it to the table")
 
         return apply
+
+
+def named_tags(action: Action) -> list[str]:
+    """Return the tags that an action removes by their names."""
+    if isinstance(action, RemoveAction) and action.field == "tags" and isinstance(action.value, str):
+        return [action.value]
+    return action.remove if isinstance(action, TagsAction) else []
 
 
 Action = SetAction | AppendAction | RemoveAction | CopyAction | TemplateAction | RegexAction | TagsAction | LookupAction

@@ -1,11 +1,13 @@
 """An editable copy of an event for rules; the result is validated like an event from a source."""
 
+from collections.abc import Collection
 from copy import deepcopy
 from typing import Any
 
 import msgspec
 
 from canopsis.core.decoding.normalise import normalise
+from canopsis.core.event_filter.label_copies import labels_of, without_lost_labels
 from canopsis.core.events.event import COMPUTED, Event, event_type
 from canopsis.core.facts import INFO_VALUES, INFOS, info_of
 from canopsis.core.subject import NAMES
@@ -100,6 +102,12 @@ class EventDraft:
                 return
         container.pop(target.steps[-1], None)
 
+    def remove_labels_of(self, tags: Collection[object]) -> None:
+        """Remove the labels that these tags were made from."""
+        labels = labels_of(self._extra)
+        for name in [name for name, value in labels.items() if f"{name}:{value}" in tags]:
+            del labels[name]
+
     def _container_of(self, target: Target) -> dict[str, Any]:
         """Return the dict that holds the field: the event itself for a built-in field, otherwise its ``extra``."""
         return self._raw if target.steps[0] in self.original.__struct_fields__ else self._extra
@@ -112,6 +120,7 @@ class EventDraft:
             event = normalise(raw, max(now, old.timestamp))
         except InvalidEvent as error:
             raise RuleFailure(f"the event would be invalid: {error}") from None
+        event = without_lost_labels(event, before=labels_of(old.extra), after=labels_of(event.extra))
         event.warnings = list(dict.fromkeys([*old.warnings, *event.warnings]))
         event.sent_timestamp = old.sent_timestamp
         event.moved_by = moved_by if event.entity_id != old.entity_id else old.moved_by

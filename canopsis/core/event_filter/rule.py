@@ -100,7 +100,7 @@ def _compile(rule: FilterRule, tables: Tables) -> CompiledFilter:
             draft = EventDraft(event)
             for step in steps:
                 step(draft)
-            return draft.finish(now)
+            return draft.finish(now, rule.id)
 
         return enriched
     if rule.type == "change_entity":

@@ -30,7 +30,7 @@ class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_t
         warnings: Descriptions of the input values that were corrected or dropped.
         sent_timestamp: The timestamp that the source sent, if it was implausible and replaced.
         moved_by: The event filter rule that redirected the event to another entity.
-        before_filter: The names, state, tags, team and priority that the event filter has replaced, by field.
+        before_filter: The names, state, team and priority that the event filter has replaced, by field.
     """
 
     connector: str

@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from typing import Any
 
 from msgspec import structs
@@ -16,6 +17,7 @@ from canopsis.core.dry_run import stored_alarms
 from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.dry_run.worker import StoredEntity
 from canopsis.core.event_filter import rule as filter_rule
+from canopsis.core.event_filter.actions import named_tags
 from canopsis.core.event_filter.replaced_values import restore_replaced
 from canopsis.core.event_filter.rule import FilterRule, Filters, apply_filters
 from canopsis.core.event_types.check import Check
@@ -249,7 +251,8 @@ def undo_filters(check: Check, filters: Filters, facts: KnownEntity, now: float)
     A site stores an event only after the filter. Without this, deleting a rule would seem harmless.
     """
     replaced = check.before_filter or {}
-    check = restore_replaced(check)
+    actions = (action for loaded in filters.rules for action in loaded.rule.actions)
+    check = restore_replaced(check, chain.from_iterable(map(named_tags, actions)) if replaced else ())
 
     def filter_again(candidate: Check) -> Event:
         result = apply_filters(filters, candidate, now, facts)
@@ -257,7 +260,7 @@ def undo_filters(check: Check, filters: Filters, facts: KnownEntity, now: float)
 
     if filter_again(check) is check:
         return check
-    for tag in () if "tags" in replaced else list(check.tags):
+    for tag in list(check.tags):
         without_tag = structs.replace(check, tags=[other for other in check.tags if other != tag])
         if tag in filter_again(without_tag).tags:
             check = without_tag

@@ -147,3 +147,11 @@ def test_the_silences_of_an_alertmanager_that_is_no_longer_read_are_lifted():
     site.read(10, remote("a", silenced=True), remote("b"))
     [change] = lift_silences(track_alerts("am", {}, site.alarm.alerts), NOW + 20)
     assert (change.status.replica, change.status.silence, change.status.has_ended) == ("a", None, False)
+
+
+def test_an_alert_whose_labels_the_event_filter_has_changed_goes_on_firing():
+    site = Site()
+    site.read(10, remote())
+    unfiltered = msgspec.structs.replace(remote(), labels=labels_of("") | {"token": "s3cret"}, fingerprint="key")
+    site.read(20, unfiltered)
+    assert site.read(3600, unfiltered).state == 2

@@ -14,6 +14,8 @@ from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_f
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.sources.webhook import WebhookRequest
+from canopsis.sources.webhooks import alertmanager
 from tests.support.core_samples import good, needed
 
 NOW = 1_700_000_000.0
@@ -385,3 +387,30 @@ def test_any_rule_actions_leave_a_valid_event(actions, fields):
     for left in [verdict.event] if verdict is not None else []:
         assert decode_batch(msgspec.json.encode([left])) == [left]
         assert (left.event_id, left.entity_id, left.timestamp) == ("e1", "component:web", NOW)
+
+
+@pytest.mark.parametrize("secret", ["s3cret", "s3cret/with/slashes", "s3cret" * 30], ids=["short", "path", "long"])
+@pytest.mark.parametrize("mapping", [1, 2])
+@pytest.mark.parametrize(
+    "build_action",
+    [
+        lambda secret: {"type": "tags", "remove": [f"token:{secret}"]},
+        lambda secret: {"type": "remove", "field": "tags", "value": f"token:{secret}"},
+        lambda _secret: {"type": "remove", "field": "alert_labels.token"},
+        lambda _secret: {"type": "set", "field": "alert_labels.token", "value": "hidden"},
+    ],
+    ids=["tags", "remove from tags", "remove the label", "replace the label"],
+)
+def test_a_label_that_a_rule_removes_is_in_no_field_of_the_event(build_action, mapping, secret):
+    alert = {"status": "firing", "labels": {"alertname": "Down", "instance": "db1", "disk": "sda", "token": secret}}
+    group, request = {"groupKey": f'{{}}:{{token="{secret}"}}'}, WebhookRequest(NOW, name="am", mapping=mapping)
+    [raw] = alertmanager.convert_alerts([alert], lambda sent: alertmanager.event_of(sent, group, request))
+    rename = rule("s", "change_entity", resource="{{ resource }} (eu)")
+    filtered = apply_rules(event(**raw), rule(actions=[build_action(secret)]), rename).event
+    assert "s3cret" not in str(to_document(filtered))
+    assert filtered.resource.startswith("Down/sda") and "disk:sda" in filtered.tags
+
+
+def test_a_removed_tag_is_in_no_field_of_the_event():
+    removal = rule(actions=[{"type": "tags", "remove": ["token:s3cret"]}])
+    assert "s3cret" not in str(to_document(apply_rules(event(tags=["token:s3cret"]), removal).event))
