@@ -2,7 +2,7 @@
 
 import argparse
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
@@ -13,9 +13,10 @@ from canopsis.cli.common import DONE, own_prefix, print_line, show_json
 from canopsis.core.references.check import ReferenceCheck
 from canopsis.core.references.fields import ROLE
 from canopsis.core.references.names import Names
+from canopsis.core.subject import entity_label
 from canopsis.errors import InputError
 from canopsis.ops.config_files import settings
-from canopsis.store.access import audit, revoked_keys, sessions, users
+from canopsis.store.access import audit, revoked_keys, sessions, source_owners, users
 from canopsis.store.access.accounts import facts_of
 from canopsis.store.access.users import User
 from canopsis.store.mongo import client
@@ -64,6 +65,13 @@ class Accounts:
         """Return the ids of the roles, which may be written in any letter case. Raises InputError, StoreError."""
         references = ReferenceCheck(Names(partial(read_items, self.db)), time.time())
         return [references.resolve_id(ROLE, role, "--role") for role in roles]
+
+    def assign_sources(self, tool: str, source_ids: Collection[str]) -> None:
+        """Replace the sources of a tool. Raises StoreError."""
+        source_owners.assign(self.db, tool, source_ids)
+        done = entry(self.author, "users:update", f"/api/v1/tools/{quote(tool, safe='')}")
+        done.status, done.after = int(HTTPStatus.OK), {"sources": sorted(map(entity_label, source_ids))}
+        audit.add(self.db, done)
 
     def ignore_revoked_key(self, revocation_id: str) -> None:
         """Stop the alarms for posts with a revoked key. Raises StoreError."""

@@ -1,4 +1,4 @@
-"""``canopsis tool``: list, create, narrow and delete tool accounts."""
+"""``canopsis tool``: list, create, change and delete tool accounts."""
 
 import argparse
 import re
@@ -11,8 +11,9 @@ from canopsis.cli.accounts import Accounts, report_change, run_account_command
 from canopsis.cli.common import command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.key import format_time
 from canopsis.core.role import SEND_ONLY
+from canopsis.core.subject import entity_label
 from canopsis.errors import InputError
-from canopsis.store.access import tools, users
+from canopsis.store.access import source_owners, tools, users
 from canopsis.store.access.tools import ToolQuery
 from canopsis.store.access.users import DEFAULT_KEY_NAME, TOOL, User
 from canopsis.store.mongo.operations import Document
@@ -21,6 +22,7 @@ from canopsis.store.mongo.query import MAX_LIMIT, Paging
 EXAMPLES = """
 canopsis tool add am1                  create an account that can only send, and print its key once
 canopsis tool list
+canopsis tool sources am2 --add alertmanager/prod    let it share that source with another tool
 canopsis tool narrow am1               take away every right but sending
 canopsis tool narrow --all             narrow all accounts that an upgrade made from Set-up's keys
 canopsis tool delete am1
@@ -37,19 +39,22 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis tool", "List or change the accounts of monitoring tools.", EXAMPLES)
-    verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|add|narrow|delete")
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|add|sources|narrow|delete")
     listing = verbs.add_parser("list", help="list tool accounts")
     add = verbs.add_parser("add", help="create a tool account and print its key")
     add.add_argument("--role", dest="roles", action="append", help=f"a role; may be repeated (default: {SEND_ONLY})")
     add.add_argument("--state-scale", metavar="SCALE", help="meaning of states 0 to 3 in events sent with this key")
+    sources = verbs.add_parser("sources", help="show or change the sources of a tool")
+    for option, meaning in (("--add", "give it a source"), ("--remove", "take a source from it")):
+        sources.add_argument(option, metavar="KIND/NAME", action="append", default=[], help=meaning)
     narrow = verbs.add_parser("narrow", help="let a tool only send")
     chosen = narrow.add_mutually_exclusive_group(required=True)
     chosen.add_argument("name", nargs="?", metavar="NAME", help="name of the tool")
     chosen.add_argument("--all", action="store_true", help="all tools that are listed for narrowing")
     delete = verbs.add_parser("delete", help="delete a tool account and revoke its keys")
-    for verb in (add, delete):
+    for verb in (add, sources, delete):
         verb.add_argument("name", metavar="NAME", help="name of the tool")
-    for verb, run in ((listing, _list), (add, _add), (narrow, _narrow), (delete, _delete)):
+    for verb, run in ((listing, _list), (add, _add), (sources, _change_sources), (narrow, _narrow), (delete, _delete)):
         verb.set_defaults(run=run)
         verb.add_argument("--json", action="store_true", help="print JSON")
     return parse.parse_args(argv)
@@ -75,6 +80,8 @@ def _list(site: Accounts, args: argparse.Namespace) -> None:
 
 def _row(tool: Document) -> tuple[str, ...]:
     notes = [] if tool["enabled"] else ["disabled"]
+    if tool["sends_only"] and tool["roles"] != [SEND_ONLY]:
+        notes.append("narrowed")
     if tool["needs_narrowing"]:
         notes.append(f"has the rights of a key of {tool['moved_from']}")
     return tool["id"], ", ".join(tool["roles"]), ", ".join(tool["sources"]), tool["last_used"] or "", "; ".join(notes)
@@ -97,6 +104,23 @@ def _add(site: Accounts, args: argparse.Namespace) -> None:
         show_json({"tool": args.name, "roles": roles, "authkey": secret})
     else:
         print_line(secret)
+
+
+def _change_sources(site: Accounts, args: argparse.Namespace) -> None:
+    name = _require_tool(site, args.name)
+    before = set(source_owners.find_sources(site.db, [name])[name])
+    added, removed = tools.parse_sources(args.add, "--add"), tools.parse_sources(args.remove, "--remove")
+    for label, source_id in zip(args.remove, removed, strict=True):
+        if source_id not in before:
+            raise InputError.not_found("--remove", label, f"a source that canopsis tool sources {name} shows")
+    after = before.union(added).difference(removed)
+    if after != before:
+        site.assign_sources(name, after)
+    labels = sorted(map(entity_label, after))
+    if args.json:
+        show_json({"tool": name, "sources": labels})
+    else:
+        print_line("\n".join(labels) or f"{name} has no sources yet")
 
 
 def _narrow(site: Accounts, args: argparse.Namespace) -> None:

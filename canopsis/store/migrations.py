@@ -45,7 +45,16 @@ from canopsis.store import (
     write_back,
 )
 from canopsis.store import retention as applied_retention
-from canopsis.store.access import audit, login_attempts, login_states, revoked_keys, sessions, tools, users
+from canopsis.store.access import (
+    audit,
+    login_attempts,
+    login_states,
+    revoked_keys,
+    sessions,
+    source_owners,
+    tools,
+    users,
+)
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.business_services import history as business_history
 from canopsis.store.business_services import journal as business_journal
@@ -100,6 +109,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     dead_letters.COLLECTION: dead_letters.INDEXES,
     users.COLLECTION: users.INDEXES,
     revoked_keys.COLLECTION: revoked_keys.INDEXES,
+    source_owners.COLLECTION: source_owners.INDEXES,
     sessions.COLLECTION: sessions.INDEXES,
     login_attempts.COLLECTION: login_attempts.INDEXES,
     login_states.COLLECTION: login_states.INDEXES,
@@ -204,6 +214,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "contacts are linked to the logins of the same people", people.link_certain_pairs),
     (11, "reports count past alarms for the teams of their alerts", report_progress.request_recount),
     (11, "notices become paging histories and the delivery log", old_notices.convert_notices),
+    (12, "tools own the sources that they have sent for", tools.adopt_sources_and_limits),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

@@ -5,7 +5,7 @@ Every process reads them. They are apart from ``migrations``, which imports the 
 
 from canopsis.store.mongo.client import Store, store_errors
 
-VERSION = 11
+VERSION = 12
 """The schema version of this release: at least the number of the last step in ``migrations.STEPS``.
 
 Raise it, even without a step, if a release stores or sends anything that the previous one cannot read, or stops reading

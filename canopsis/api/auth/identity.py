@@ -33,6 +33,7 @@ class Identity:
         session: The session id, if the caller has logged in.
         state_scale: The API key's default for what the states 0 to 3 mean, used for events that do not specify it.
         sends_as: The name of the caller's source in the formats that have none, if it is not ``name``.
+        sends_only: Whether the caller is a narrowed tool, whose roles give it only the rights to send.
     """
 
     name: str
@@ -42,6 +43,8 @@ class Identity:
     session: str = ""
     state_scale: str | None = None
     sends_as: str = ""
+    is_tool: bool = False
+    sends_only: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -101,6 +101,8 @@ class Roles:
         If the caller's API key is restricted to a role, that role narrows the scope. None means all entities, and
         ``NOTHING`` means that the right is not granted.
         """
+        if identity.sends_only and right not in SEND_ONLY_RIGHTS:
+            return NOTHING
         combined = _union(self._role_scopes(identity.roles, right))
         limit = _union(self._role_scopes([identity.limit], right)) if identity.limit else None
         return NOTHING if NOTHING in (combined, limit) else intersect_scopes(combined, limit)
@@ -129,6 +131,7 @@ class Roles:
         built_in = ", ".join(BUILT_IN_ROLES[BUILT_IN_ROLES.index(self.lowest[right]) :])
         roles = ", ".join(identity.roles) or "no role"
         limited = f", with a key limited to the role {identity.limit}" if identity.limit else ""
+        limited += ", but is narrowed to sending" if identity.sends_only else ""
         detail = f"{identity.name} has the roles: {roles}{limited}; this needs the right {right} (roles: {built_in})"
         allowed = f"{built_in}, or another role with the right {right}"
         return RequestError(403, detail, {"field": "role", "value": identity.limit or roles, "allowed": allowed})

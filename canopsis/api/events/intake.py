@@ -6,6 +6,7 @@ from typing import Annotated, Any, NamedTuple, cast
 from urllib.parse import unquote_to_bytes
 
 import msgspec
+from msgspec import structs
 
 from canopsis.api.auth import Identity
 from canopsis.api.auth.permissions import NOTHING
@@ -14,6 +15,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.error_responses import members_of, publish_error
 from canopsis.core.decoding.normalise import elements_of, normalise
 from canopsis.core.entities.scope import Scope
+from canopsis.core.entities.silence import is_loss_entity
 from canopsis.core.event_types import ACTIONS, SENT_BY_SOURCES
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.alerts import OWN_ALERT_ONLY
@@ -23,7 +25,6 @@ from canopsis.core.event_types.page import Escalate, PageSomebody
 from canopsis.core.events import json_body
 from canopsis.core.events.event import Action, Event, event_type, routing_key, truncate_routing_key
 from canopsis.core.parameters import flag, scale
-from canopsis.core.role import SEND_ONLY
 from canopsis.errors import InputError, InvalidEvent, RequestError, TransportError
 from canopsis.transport.codec import pack
 from canopsis.transport.topology import EVENTS
@@ -67,7 +68,7 @@ class IntakeOptions(msgspec.Struct, frozen=True):
 
 
 class SenderPermissions(NamedTuple):
-    """The entities for which a client may send events, schedule downtimes and page. None means all entities.
+    """The entities for which a client may send events, schedule downtimes and act on alarms. None means all entities.
 
     ``call`` is the request that collects the rejected events. Outside ``actions``, the client may only comment on
     alarms and acknowledge the alerts of its own source.
@@ -75,10 +76,9 @@ class SenderPermissions(NamedTuple):
 
     events: Scope | None
     downtimes: Scope | None
-    pages: Scope | None = None
+    actions: Scope | None = None
     is_internal: bool = False
     call: Call | None = None
-    actions: Scope | None = None
 
     def record_rejection(self, element: dict[str, Any] | InvalidEvent | ValidEvent, reason: str) -> None:
         if self.call is not None:
@@ -94,9 +94,14 @@ class SenderPermissions(NamedTuple):
         if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
             allowed = f"other types; a downtime needs the rights {' and '.join(_DOWNTIME_RIGHTS)} for {event.entity_id}"
             raise InvalidEvent("event_type", "downtime", allowed, problem="the sender may not set this downtime")
-        if type(event) in _PAGING_EVENTS and self.pages is not None and not self.pages.holds(event.entity_id):
+        if self.actions is None or self.actions.holds(event.entity_id):
+            return
+        if type(event) in _PAGING_EVENTS:
             allowed = f"other types; paging somebody needs the right alarms:act for {event.entity_id}"
             raise InvalidEvent("event_type", event_type(event), allowed, problem="the sender may not page")
+        if is_loss_entity(event.entity_id):
+            allowed = "another name; only Canopsis reports on the lost failures of a source"
+            raise InvalidEvent("resource", event.resource, allowed)
 
     def restrict_action(self, action: ValidEvent, now: float) -> ValidEvent:
         """Return an action as this client may take it. Raises InvalidEvent if it may not."""
@@ -105,26 +110,36 @@ class SenderPermissions(NamedTuple):
             return action
         if type(event) not in (Ack, AckRemove):
             allowed = f"ack, ackremove or comment; other actions need the right alarms:act for {event.entity_id}"
-            raise InvalidEvent("event_type", event_type(event), allowed, problem="this key can only send")
+            raise InvalidEvent("event_type", event_type(event), allowed, problem="the sender may not act on alarms")
         raw = action.decode() | {OWN_ALERT_ONLY: True}
         restricted = normalise(raw, now)
         if not restricted.extra.get(OWN_ALERT_ONLY):
             raise InvalidEvent("extra", event.extra, "fewer or shorter fields")
         return ValidEvent(restricted, action.event_id, json_body.encode(raw))
 
+    def with_own_sources(self, events: list[ValidEvent]) -> list[ValidEvent]:
+        """Rename the source of each event that names another tool's."""
+        if (call := self.call) is None:
+            return events
+        sources = {(valid.event.connector, valid.event.connector_name) for valid in events}
+        renames = call.site.find_renames(call.identity, sources, self.events)
+        if not renames:
+            return events
+        renamed = []
+        for valid in events:
+            if name := renames.get((valid.event.connector, valid.event.connector_name)):
+                encoded = json_body.encode(valid.decode() | {"connector_name": name})
+                renamed.append(ValidEvent(structs.replace(valid.event, connector_name=name), valid.event_id, encoded))
+            else:
+                renamed.append(valid)
+        return renamed
+
 
 def sender_of(call: Call) -> SenderPermissions:
     """Return the current user's permissions for sending events. Raises StoreError."""
     roles, identity = call.site.roles, cast(Identity, call.identity)
     may_act = roles.reach(identity, "alarms:act")
-    is_send_only = identity.limit == SEND_ONLY or SEND_ONLY in identity.roles
-    return SenderPermissions(
-        call.scope,
-        roles.reach(identity, *_DOWNTIME_RIGHTS),
-        may_act,
-        call=call,
-        actions=may_act if is_send_only else None,
-    )
+    return SenderPermissions(call.scope, roles.reach(identity, *_DOWNTIME_RIGHTS), may_act, call=call)
 
 
 _PAGING_EVENTS = (PageSomebody, Escalate)
@@ -229,6 +244,7 @@ def validate_events(
     if options.atomic and validated.refused:
         for valid in validated.taken:
             sender.record_rejection(valid, "another event of the same atomic request is invalid")
+    validated.taken = sender.with_own_sources(validated.taken)
     return validated
 
 

@@ -83,6 +83,7 @@ def receive_as_alertmanager(call: Call, source: Source, name: str, requested_map
 def _receive_payload(call: Call, source: Source, name: str, requested_mapping: int | None) -> Response:
     rules = call.site.rules.get_cache(source.rules).current_or_cached(call) if source.rules is not None else RuleSet()
     payload = source.decode(call.content.data)
+    name = call.own_source_name(source.kind, name)
     if source is alertmanager.SOURCE:
         _correct_slow_clock(call, name, payload)
     has_mappings = source.kind in source_mappings.KINDS

@@ -91,7 +91,7 @@ _MESSAGE = msgspec.json.schema_components([GatewayMessage])[1]["GatewayMessage"]
     answers={202: "The messages are safe.", 503: "Send them again; each counts once."},
 )
 def receive(call: Call) -> Response:
-    name, now, mappers = call.path["name"], call.now, call.rules(KIND)
+    name, now, mappers = call.own_source_name("gateway", call.path["name"]), call.now, call.rules(KIND)
     unmatched: list[Unmatched] = []
     outputs: list[RuleOutput] = []
     origins: list[Message] = []

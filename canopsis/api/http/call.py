@@ -1,7 +1,7 @@
 """The objects that a handler works with: the request (``Call``), its ``Endpoint``, and the shared state (``Site``)."""
 
 from collections import ChainMap
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Concatenate
 
@@ -11,7 +11,7 @@ from flask import Response, current_app
 from canopsis.api import limits
 from canopsis.api.auth import Identity, LoginContext, Provider
 from canopsis.api.auth.login_methods import LoginMethods, build_login_methods
-from canopsis.api.auth.permissions import Roles
+from canopsis.api.auth.permissions import NOTHING, Roles
 from canopsis.api.auth.restore_watch import RestoreWatch
 from canopsis.api.auth.server_health import LoginServers
 from canopsis.api.backend.backpressure import Backpressure
@@ -23,6 +23,7 @@ from canopsis.api.backend.readiness import Readiness
 from canopsis.api.backend.rendered_alarms import RenderedAlarms
 from canopsis.api.backend.rule_counts import RuleCountBuffer
 from canopsis.api.backend.source_mappings import SourceMappings
+from canopsis.api.backend.source_names import SourceNames
 from canopsis.api.backend.spool import IntakeSpool, open_spool
 from canopsis.api.backend.status_page_cache import StatusPageCache
 from canopsis.api.compression import StaticFile
@@ -33,6 +34,8 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.entities.heartbeat import CONNECTOR as HEARTBEAT
+from canopsis.core.entities.heartbeat import CONNECTOR_NAME as HEARTBEAT_NAME
 from canopsis.core.entities.scope import Scope
 from canopsis.core.paging_effect.preview import PreviewInterrupt
 from canopsis.core.parameters import Parameter
@@ -44,6 +47,8 @@ from canopsis.core.role import BuiltInRole, Verb
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
+from canopsis.core.source_health.observations import SourceName
+from canopsis.core.text import name_of
 from canopsis.store.live_rules import LiveKinds
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
@@ -85,6 +90,7 @@ class Site:
     status_pages: StatusPageCache
     known_keys: KnownKeys
     source_mappings: SourceMappings
+    source_names: SourceNames
     slots: Pool = field(default_factory=limits.slots)
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
@@ -102,6 +108,18 @@ class Site:
         self.slots.total = threads
         if self.streams is not None:
             self.streams.places.total = max(1, threads - SPARE_THREADS)
+
+    def find_renames(
+        self, identity: Identity | None, sources: Collection[SourceName], scope: Scope | None
+    ) -> dict[SourceName, str]:
+        """Return another connector name for each of the sources that a sender may not use. Raises StoreError."""
+        # A person who may act on alarms can end them anyway.
+        if identity is None or not (identity.is_tool or self.roles.reach(identity, "alarms:act") == NOTHING):
+            return {}
+        # All tools ping heartbeats, and the keys that an upgrade took from one person still share that person's name.
+        shared = (HEARTBEAT, HEARTBEAT_NAME)
+        private = [source for source in sources if source != shared and source[1] != identity.sends_as]
+        return self.source_names.find_renames(identity.name, private, scope)
 
     @property
     def providers(self) -> tuple[Provider, ...]:
@@ -226,6 +244,11 @@ class Call:
     def sends_as(self) -> str:
         """The name of the caller's source in the formats that have none, such as PagerDuty's."""
         return self.identity.sends_as or self.identity.name if self.identity else ""
+
+    def own_source_name(self, connector: str, name: str) -> str:
+        """Return the connector name under which the caller sends, if it asks for ``name``. Raises StoreError."""
+        source = connector, name_of(name)
+        return self.site.find_renames(self.identity, [source], self.scope).get(source, name) if source[1] else name
 
 
 Handler = Callable[[Call], Response]
@@ -374,6 +397,7 @@ def create_site(
         StatusPageCache(backend),
         KnownKeys(backend.database),
         SourceMappings(backend.database),
+        SourceNames(backend.database),
         streams=streams,
         spool=spool,
     )

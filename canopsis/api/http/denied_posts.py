@@ -14,18 +14,13 @@ from canopsis.api.auth.permissions import NOTHING
 from canopsis.api.auth.providers.authkey import digest, given_key
 from canopsis.api.http.body import Content, read_start
 from canopsis.api.http.call import Call, Endpoint, Site
-from canopsis.api.http.rejections import source_of_route
+from canopsis.api.http.rejections import may_raise_alarm, source_of_account, source_of_route
 from canopsis.core.entities.entity import connector_id
-from canopsis.core.source_health.observations import (
-    MAX_READ,
-    UNKNOWN_SOURCE,
-    Observation,
-    SourceName,
-    source_in_body,
-    source_named,
-)
+from canopsis.core.entities.scope import Scope
+from canopsis.core.source_health.observations import MAX_READ, Observation, SourceName, source_in_body
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import RequestError, StoreError
+from canopsis.store.access import source_owners
 from canopsis.store.access.key_sources import KnownKey
 
 
@@ -35,7 +30,8 @@ def record_source(call: Call) -> None:
         return
     source = source_of_route(call.endpoint, call.path, call.sends_as) or source_in_body(call.content.data)
     if source is not None:
-        call.site.known_keys.record_later(digest(given_key(request) or ""), connector_id(*source))
+        own = source[0], call.own_source_name(*source)
+        call.site.known_keys.record_later(digest(given_key(request) or ""), connector_id(*own))
 
 
 def report(
@@ -47,15 +43,19 @@ def report(
         return
     with suppress(StoreError):
         key = site.known_keys.get(digest(secret))
-        if key is None or not _could_send(key, site, endpoint):
+        if key is None:
             return
+        scope = site.roles.reach(Identity(key.user, key.roles, "authkey", key.limit), endpoint.right)
+        if scope == NOTHING and not key.sources:
+            return  # A reader must not page anybody with a revoked key.
         body = read_start(request, MAX_READ) if content is None else content.data[:MAX_READ]
         named = source_of_route(endpoint, path, key.sends_as) or source_in_body(body)
         if named is not None and not key.sources:
             # It has not sent since sources were first recorded, so its first post says whose key it is.
+            named = named if _is_free(named, key, site) else source_of_account(key.user)
             site.known_keys.record(digest(secret), connector_id(*named))
         observation = Observation(
-            _choose_source(key, named),
+            _choose_source(key, named, scope),
             "denied",
             body.replace(secret.encode(errors="replace"), HIDDEN.encode()),
             _explain(error, key),
@@ -65,17 +65,18 @@ def report(
         site.counting.observe([observation], site.backend.now(), site.backend.database)
 
 
-def _could_send(key: KnownKey, site: Site, endpoint: Endpoint) -> bool:
-    """Return whether a key has sent events, or had the right to. A reader must not page anybody with a revoked key."""
-    identity = Identity(key.user, key.roles, "authkey", key.limit)
-    return bool(key.sources) or site.roles.reach(identity, endpoint.right) != NOTHING
+def _is_free(source: SourceName, key: KnownKey, site: Site) -> bool:
+    """Return whether a source belongs to no other tool than that of the key."""
+    owners = site.backend.database.ask(source_owners.find_owners, [connector_id(*source)])
+    return all(key.user in tools for tools in owners.values())
 
 
-def _choose_source(key: KnownKey, named: SourceName | None) -> SourceName:
+def _choose_source(key: KnownKey, named: SourceName | None, scope: Scope | None) -> SourceName:
     """Return the source that a post names if it is one of the key's own. Otherwise the account stands for it."""
-    if named is not None and (not key.sources or connector_id(*named) in key.sources):
-        return named
-    return source_named("api", key.user) or UNKNOWN_SOURCE
+    if named is None or (key.sources and connector_id(*named) not in key.sources):
+        return source_of_account(key.user)
+    has_lost_the_right = scope == NOTHING
+    return named if has_lost_the_right or may_raise_alarm(named, scope) else source_of_account(key.user)
 
 
 def _explain(error: RequestError, key: KnownKey) -> str:

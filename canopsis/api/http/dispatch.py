@@ -78,9 +78,8 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             raise
         finally:
             lease.end()
-            if rejected:
-                sends_as = (identity and identity.sends_as) or holder
-                rejections.record(rejected, site=site, endpoint=endpoint, path=path, user=sends_as, scope=scope)
+            if rejected and identity is not None:
+                rejections.record(rejected, site=site, endpoint=endpoint, path=path, identity=identity, scope=scope)
         return _with_memory_lease(response, Lease(site.memory, holder))
 
     def view_with_short_timeout(**path: str) -> Response:

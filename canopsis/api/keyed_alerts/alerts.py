@@ -45,7 +45,7 @@ class KeyedAlerts:
 
     def __init__(self, call: Call, connector: str, connector_name: str) -> None:
         self._call = call
-        self._source = {"connector": connector, "connector_name": connector_name}
+        self._source = {"connector": connector, "connector_name": call.own_source_name(connector, connector_name)}
         self._known: dict[str, KeyedAlert] = {}
         self._changes: list[_Change] = []
         self._received = call.now

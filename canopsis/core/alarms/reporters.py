@@ -233,8 +233,9 @@ def _is_about_other_start(reporter: AlertReporter, ok: AlertReporter, alert: Ale
 
 
 def _can_be_ended_by_other_source(reporter: AlertReporter, ok: AlertReporter) -> bool:
+    # Only the exact start shows that the other source knows the alert. Its key alone can be guessed.
     if not ok.started or not reporter.started:
-        return True
+        return False
     return reporter.ends is None and reporter.replica == ok.replica and _has_same_start(reporter, ok.started)
 
 

@@ -168,6 +168,10 @@ def loss_entity_of_source(source_id: str) -> str:
     return id_of(connector_name or "", connector[: MAX_NAME - len(_LOSS_SUFFIX)] + _LOSS_SUFFIX)
 
 
+def is_loss_entity(entity_id: str) -> bool:
+    return entity_id.endswith(_LOSS_SUFFIX) and source_of_alarm(entity_id) is not None
+
+
 def silence_output(entity_id: str, watch: SilenceTimeout) -> str:
     kind, first, second = names_in(entity_id)
     who = f"the source {first}/{second}" if kind == "connector" else f"{first}/{second}" if second else first

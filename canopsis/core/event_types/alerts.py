@@ -14,7 +14,7 @@ from canopsis.core.events.event import Action, Event
 _EXPIRED = "the alert expired: its source did not send it again"
 
 OWN_ALERT_ONLY = "own_alert_only"
-"""The key in ``extra`` that limits an action to the alerts of its own source. The API sets it for a send-only key."""
+"""The key in ``extra`` that limits an action to the alerts of its own source. The API sets it for tools."""
 
 FINGERPRINT = Field(
     fields.label_check("alert_fingerprint"),
@@ -47,13 +47,20 @@ def find_target(event: AlertAction, alerts: list[Alert]) -> Alert | None:
 
 def leaves_other_alerts(event: AlertAction, alarm: Alarm) -> bool:
     """Whether an action names an alert that is not the alarm's only one, or may not act on all of the alarm."""
+    if _mutes_lack_of_events(event, alarm):
+        return True
     if event.alert_fingerprint:
         return len(alarm.alerts) != 1 or not find_target(event, firing_alerts(alarm))
     if not event.extra.get(OWN_ALERT_ONLY):
         return False
-    # A send-only key may act only on its source's alerts, so it may not act on an alarm that has no firing alert.
+    # A tool may act only on its source's alerts, so it may not act on an alarm that has no firing alert.
     alerts = firing_alerts(alarm)
     return not alerts or not all(_may_act_on(event, alert) for alert in alerts)
+
+
+def _mutes_lack_of_events(event: AlertAction, alarm: Alarm) -> bool:
+    """A lack of events is no alert of a source, although its alarm has the source's name."""
+    return alarm.silence is not None and bool(event.extra.get(OWN_ALERT_ONLY))
 
 
 def _may_act_on(event: AlertAction, alert: Alert) -> bool:
@@ -67,7 +74,7 @@ def mark_alert(
     """Acknowledge or snooze the one alert that an action names. A ``duration`` of 0 has no end."""
     alerts = firing_alerts(alarm)
     target = find_target(event, alerts)
-    if target is None or target.find_mark(kind):
+    if target is None or target.find_mark(kind) or _mutes_lack_of_events(event, alarm):
         return None
     draft = Draft(event, alarm, now)
     mark = AlertMark(

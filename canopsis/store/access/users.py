@@ -25,7 +25,7 @@ from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
 from canopsis.store import collection_names, push, shift_record, user_contacts, views
-from canopsis.store.access import revoked_keys, sessions
+from canopsis.store.access import revoked_keys, sessions, source_owners
 from canopsis.store.access.revoked_keys import RevokedKey
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -95,6 +95,7 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
         source: The login provider that authenticates the user.
         subject: The user's stable id at that provider, where a name can be reassigned.
         moved_from: For a tool account that a migration made from a person's key, that person.
+        sends_only: For a tool account, whether its roles give it only the rights to send. A further role ends this.
         keys_until: For a user of an external provider, the Unix time when their keys stop working, unless the provider
             confirms the user again.
         provided_name, provided_mail: What the provider sent last. A value that is set here lasts until that changes.
@@ -112,6 +113,7 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
     full_name: str = ""
     mail: str = ""
     moved_from: str = ""
+    sends_only: bool = False
     keys_until: float | None = None
     provided_name: str = ""
     provided_mail: str = ""
@@ -218,11 +220,14 @@ def change(
             return None
         old = read(document) if document else None
         new = wanted(old)
+        if old is not None and old.sends_only and new is not None and not set(new.roles) <= set(old.roles):
+            new = msgspec.structs.replace(new, sends_only=False)
         loses_admin = old is not None and old.administers and not (new and new.administers)
         if loses_admin:
             _require_other_admin(db, name, session)
         if new is None:
             db[COLLECTION].delete_one({"_id": name}, session=session)
+            source_owners.assign(db, name, (), session)
         else:
             _replace(db, document, new, session)
         _record_revocations(db, document, new, session)

@@ -5,10 +5,9 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.api.auth.providers.authkey import digest
-from canopsis.api.backend import cache
-from canopsis.api.http.call import EXTENSION
+from canopsis.api.backend import cache, source_names
 from canopsis.store import migrations, rules, schema
-from canopsis.store.access import users
+from canopsis.store.access import key_sources, users
 from canopsis.store.access.users import AuthKey, User
 from tests.servers.store.test_inbound_formats import database  # noqa: F401 - a fixture
 from tests.servers.store.test_source_health import ObservedSite
@@ -16,6 +15,7 @@ from tests.support.servers import eventually
 
 PROMETHEUS = "/api/v1/sources/alertmanager/am1"
 ALERT = {"alerts": [{"status": "firing", "labels": {"alertname": "DiskFull", "instance": "db1"}}]}
+RECOVERY = {"alerts": [ALERT["alerts"][0] | {"status": "resolved"}]}
 SETUP_KEY = "tool-1750000000000"
 SECRET = "the-secret-that-set-up-printed"
 
@@ -45,8 +45,8 @@ class ToolSite(ObservedSite):
         keys = [AuthKey(SETUP_KEY, digest(SECRET), "operator"), AuthKey("laptop", digest("her own"))]
         users.save(self.db, User(name="ann", authkeys=keys, **{"roles": ["admin"]} | owner))
 
-    def upgrade(self):
-        self.db[schema.META].update_one({"_id": "schema"}, {"$set": {"version": 10}}, upsert=True)
+    def upgrade(self, version=10):
+        self.db[schema.META].update_one({"_id": "schema"}, {"$set": {"version": version}}, upsert=True)
         migrations.ensure(self.db)
 
     def await_sources(self, user, names):
@@ -60,25 +60,18 @@ def site(database, store, monkeypatch):  # noqa: F811 - a fixture
     return ToolSite(database, store)
 
 
+def test_a_tool_gets_no_further_key_session_or_password(site):
+    key = site.add_tool()
+    assert site.request("/api/v1/me/keys", key=key, json={"id": "spare"}).status_code == 403
+    assert site.request(f"/autologin/{key}", "GET", key="").status_code == 403
+    assert site.admin("PATCH", "/users/am1", {"password": "a long password"}).status == 400
+
+
 def test_a_tool_outlives_the_administrator_who_connected_it(site):
     key = site.add_tool()
     users.save(site.db, User(name="successor", roles=["admin"]))
     assert site.admin("DELETE", "/users/some-admin").status == 200
     assert site.post_alert(key) == 202
-
-
-def test_a_tool_is_denied_every_route_but_those_for_sending(site):
-    key = site.add_tool()
-    endpoints = site.web.client.application.extensions[EXTENSION].endpoints
-    admitted = set()
-    for endpoint in (endpoint for endpoint in endpoints if endpoint.right):
-        path = endpoint.shown_path.replace("{", "").replace("}", "")
-        if site.request(path, endpoint.method, key).status_code != 403:
-            admitted.add(endpoint.right)
-    assert admitted == {"events:create", "sources:create", "recent_changes:create"}
-    assert site.request("/api/v1/me/keys", key=key, json={"id": "spare"}).status_code == 403
-    assert site.request(f"/autologin/{key}", "GET", key="").status_code == 403
-    assert site.admin("PATCH", "/users/am1", {"password": "a long password"}).status == 400
 
 
 @pytest.mark.parametrize(
@@ -120,6 +113,55 @@ def test_a_tool_acknowledges_its_alert_in_the_format_of_pagerduty(site):
     site.pagerduty("trigger", "d1", key=key)
     site.pagerduty("acknowledge", "d1", key=key)
     assert site.alarm("db1/Disk is full")["ack"]
+
+
+def test_a_tool_that_names_another_tools_source_pages_under_its_own_name_until_it_is_given_that_one(site, monkeypatch):
+    monkeypatch.setattr(source_names, "CACHE_TTL", 0.0)
+    first, second = site.add_tool("am1"), site.add_tool("am2")
+    assert [site.post_alert(first), site.post_alert(second)] == [202, 202]
+    assert [tool["sources"] for tool in site.admin("GET", "/tools").json["data"]] == [
+        ["alertmanager/am1"],
+        ["alertmanager/am1@am2"],
+    ]
+    site.request(PROMETHEUS, key=second, json=RECOVERY)
+    assert site.states() == {"db1/DiskFull": 2}
+
+    assert site.admin("PATCH", "/tools/am2", {"sources": ["alertmanager/am1"]}).status == 200
+    site.request(PROMETHEUS, key=second, json=RECOVERY)
+    assert site.states() == {"db1/DiskFull": 0}
+
+
+def test_the_successor_of_a_deleted_tool_ends_its_alerts(site):
+    site.post_alert(site.add_tool("old"))
+    site.admin("DELETE", "/tools/old")
+    site.request(PROMETHEUS, key=site.add_tool("new"), json=RECOVERY)
+    assert site.states() == {"db1/DiskFull": 0}
+
+
+def test_tools_that_shared_a_source_before_the_upgrade_still_do(site):
+    for name in ("am1", "am2"):
+        users.save(site.db, User(name=name, roles=["send-only"], source="tool", authkeys=[AuthKey("k", digest(name))]))
+        key_sources.add(site.db, digest(name), "connector:alertmanager/am1")
+    site.upgrade(version=11)
+    site.post_alert("am1")
+    site.request(PROMETHEUS, key="am2", json=RECOVERY)
+    assert site.states() == {"db1/DiskFull": 0}
+
+
+def test_a_tool_cannot_mute_the_alarms_about_itself(site):
+    key = site.add_tool()
+    for _ in range(12):
+        site.wait(60)
+        site.send_with(key, site.event("web", state=0))
+    site.wait(0)
+    site.send_with(key, site.event("web", state="broken"))
+    site.wait(200)
+    names = ["poller1/icinga events", "poller1/icinga lost failures"]
+    assert site.states() == dict.fromkeys(names, 2)
+    for name in names:
+        site.send_with(key, site.event(name, event_type="ack", author="tool"))
+    site.send_with(key, site.event(names[1], state=0))
+    assert [(site.alarm(name)["ack"], site.alarm(name)["state"]) for name in names] == [(None, 2)] * 2
 
 
 def test_a_tool_cannot_take_the_name_of_a_user(site):

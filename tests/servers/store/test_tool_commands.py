@@ -65,3 +65,13 @@ def test_only_a_revoked_key_can_be_ignored(store):
     assert key_sources.find(store, digest("secret")).is_revoked
     assert key.main(["ignore", "ann"]) == 0
     assert key_sources.find(store, digest("secret")) is None
+
+
+def test_sources_are_given_and_taken_by_the_names_that_the_list_shows(capsys):
+    tool.main(["add", "am2"])
+    tool.main(["sources", "am2", "--add", "alertmanager/prod", "--add", "grafana/a/b"])
+    capsys.readouterr()
+    assert tool.main(["sources", "am2", "--remove", "alertmanager/prod"]) == 0
+    assert capsys.readouterr().out == "grafana/a/b\n"
+    assert tool.main(["sources", "am2", "--add", "prod"]) != 0
+    assert "KIND/NAME" in capsys.readouterr().err

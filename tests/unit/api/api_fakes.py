@@ -41,7 +41,7 @@ from canopsis.store import (
     source_mappings,
     views,
 )
-from canopsis.store.access import accounts, audit, key_sources, login_attempts, sessions, users
+from canopsis.store.access import accounts, audit, key_sources, login_attempts, sessions, tools, users
 from canopsis.store.access.login_attempts import BackoffPolicy, ThrottleState
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import OpenAlarmCount
@@ -184,6 +184,7 @@ class FakeDatabase:
             users.note_login: lambda _name: None,
             users.note_key: lambda *_use: None,
             key_sources.add: lambda _sha256, _source_id: None,
+            tools.claim_sources: lambda _tool, source_ids, _scope: set(source_ids),
             key_sources.find: lambda _sha256: None,
             accounts.listing: page,
             accounts.keys: page,

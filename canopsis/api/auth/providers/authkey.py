@@ -79,8 +79,16 @@ class AuthKeys:
         if given is None:
             return None
         user, key = self.holder(given, request)
-        roles = tuple(user.roles)
-        return Identity(user.name, roles, "authkey", key.role, state_scale=key.state_scale, sends_as=user.moved_from)
+        return Identity(
+            user.name,
+            tuple(user.roles),
+            "authkey",
+            limit=key.role,
+            state_scale=key.state_scale,
+            sends_as=user.moved_from,
+            is_tool=user.is_tool,
+            sends_only=user.sends_only,
+        )
 
     def holder(self, given: str, request: Request) -> tuple[User, AuthKey]:
         """Validate an API key, and return its owner and its stored record. Raises RequestError (401), StoreError."""
