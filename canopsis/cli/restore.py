@@ -76,7 +76,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         (restore.OTHER_SITE, "accept a backup of another site"),
     ):
         parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
-    about = "also take logins, keys and subscribers back to the backup, including those revoked since"
+    about = "also take logins, roles, keys and subscribers back to the backup, including those revoked since"
     parse.add_argument(restore.REVIVE_ACCESS, action="store_true", help=about)
     add_secret_options(parse)
     parse.add_argument("--until", metavar="TIME", help="also replay the changes up to this time, from the oplog")

@@ -1,7 +1,8 @@
 """Keeps a restore from reviving access that was revoked after the backup.
 
 When a site restores its own backup, the collections that grant access stay as they are. The backup's copies are loaded
-beside them, and contribute only what the site has deleted without a decision about access.
+beside them, and contribute only what the site has deleted without a decision about access. Roles
+share their collection with the rules, so they wait in the marker of the restore.
 """
 
 from collections.abc import Sequence
@@ -10,10 +11,12 @@ from contextlib import suppress
 import msgspec
 from pymongo.errors import DuplicateKeyError
 
+from canopsis.core.role import KIND as ROLE
 from canopsis.core.status_pages.status_page import KIND as STATUS_PAGE
 from canopsis.store import push, rules
-from canopsis.store.access import sessions, users
+from canopsis.store.access import sessions, source_owners, users
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ack_links
 from canopsis.store.schema import META, RESTORE
 from canopsis.store.slack import accounts as slack_accounts
@@ -22,6 +25,7 @@ from canopsis.store.status_pages import LINKS, subscribers
 _COLLECTIONS = (
     users.COLLECTION,
     "revoked_keys",
+    source_owners.COLLECTION,
     sessions.COLLECTION,
     slack_accounts.COLLECTION,
     push.COLLECTION,
@@ -80,9 +84,20 @@ def find_kept(db: Store, site: str) -> KeptAccess:
         return KeptAccess([name for name in _COLLECTIONS if name in present], _page_ids(db))
 
 
+def find_roles(db: Store, kept: KeptAccess) -> list[Document]:
+    """Return the roles that must survive the restore."""
+    if interrupted := db[META].find_one({"_id": RESTORE}):
+        return list(interrupted.get("roles", ()))
+    return list(db[rules.COLLECTION].find({"kind": ROLE.name})) if kept.has_users else []
+
+
 def merge(db: Store, kept: KeptAccess) -> AccessReport:
     """Add what the kept collections need from the backup's copies, and drop the copies. It is safe to repeat."""
     disabled_users = _add_deleted_users(db, kept) if kept.has_users else []
+    if kept.has_users:
+        db[rules.COLLECTION].delete_many({"kind": ROLE.name})
+        if roles := find_roles(db, kept):
+            db[rules.COLLECTION].insert_many(roles)
     if sessions.COLLECTION not in kept.collections:
         db[sessions.COLLECTION].delete_many({})
 

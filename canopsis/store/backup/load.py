@@ -128,7 +128,8 @@ def _names(db: Store) -> list[str]:
 
 
 def _empty(db: Store, backup: str, kept: KeptAccess) -> None:
-    db[META].replace_one({"_id": RESTORE}, {"backup": backup, "kept": msgspec.to_builtins(kept)}, upsert=True)
+    marker = {"backup": backup, "kept": msgspec.to_builtins(kept), "roles": access.find_roles(db, kept)}
+    db[META].replace_one({"_id": RESTORE}, marker, upsert=True)
     db[META].delete_one({"_id": "schema"})
     for name in _names(db):
         if name != META and name not in kept.collections:

@@ -29,6 +29,14 @@ def add_page(db, page_id, *addresses):
     subscribers.save_imported(db, page_id, {address: {"language": "en"} for address in addresses}, 1.0)
 
 
+def save_role(db, name, *rights):
+    rules.put(db, rules.RuleUpdate("role", {"id": name, "rights": list(rights)}))
+
+
+def rights_by_role(db):
+    return {name: role["rights"] for name, role in rules.of_kind(db, "role", 0).items()}
+
+
 def working_keys(db):
     return {key for key, user in users.all_by_key(db).items() if user.enabled}
 
@@ -49,8 +57,13 @@ def archive(host, data, run):
     data[ack_links.KEYS].insert_one({"_id": "current", "key": b"leaked"})
     add_page(data, "public", ANN, BOB)
     status_pages.set_link_key(data, "public", "leaked")
+    save_role(data, "narrowed", "*:*")
+    save_role(data, "removed", "*:*")
     path = backup(run)
 
+    save_role(data, "narrowed", "alarms:read")
+    save_role(data, "added", "events:create")
+    rules.delete(data, "role", "removed")
     host.write("etc/secrets.yml", 'webserver_admin_authkey: "replacement"\n')
     save_user(data, "ann", "replacement", "unchanged", password="new")
     save_user(data, "disabled", "of-disabled", enabled=False)
@@ -79,6 +92,7 @@ def test_what_was_revoked_after_the_backup_stays_revoked(host, data, run, archiv
         "deleted": False,
         "disabled": False,
     }
+    assert rights_by_role(data) == {"narrowed": ["alarms:read"], "added": ["events:create"]}
     assert users.get(data, "ann").password == "new"
     assert "leaked" not in host.prefix.etc("secrets.yml").read_text()
     assert sessions.find(data, "logged-out") is None and ack_links.get_key(data) is None
@@ -103,5 +117,6 @@ def test_a_restore_that_brings_back_the_access_of_the_backup_says_what_to_check(
     output = run("restore", archive, *options)
 
     assert working_keys(data) == {"leaked", "unchanged", "of-disabled", "of-deleted"}
+    assert rights_by_role(data) == {"narrowed": ["*:*"], "removed": ["*:*"]}
     assert sessions.find(data, "logged-out") is None
     assert "canopsis key list" in output and "these status pages: public" in output
