@@ -30,6 +30,7 @@ class HostCertificate:
     issuer: str  # Fingerprint of the trusted CA at the end of its chain; empty if there is none.
     matches: bool = True  # The private key stored with it belongs to it.
     periods: tuple[Period, ...] = ()  # The validity of each certificate in its file.
+    missing_purposes: tuple[str, ...] = ()  # Those of serverAuth and clientAuth that it does not allow.
 
 
 @dataclass(frozen=True)
@@ -115,7 +116,9 @@ def _check_supplied(leaf: HostCertificate, names: Collection[str], now: datetime
     if lacking := missing_names(leaf, names):
         yield f"tls_certificate does not name {', '.join(lacking)}"
     if not leaf.issuer:
-        yield "the chain in tls_certificate does not end at a certificate in tls_ca_file"
+        yield "the chain in tls_certificate does not end at a certificate in tls_ca_file, which must hold the root CA"
+    if leaf.missing_purposes:
+        yield f"the extended key usage of tls_certificate lacks {' and '.join(leaf.missing_purposes)}"
 
 
 def rotation(step: str, current: bool, following: bool, old: bool) -> str:

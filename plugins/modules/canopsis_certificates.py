@@ -178,10 +178,12 @@ def issued_by(certificate: Any, authority: Any) -> bool:  # noqa: ANN401 - crypt
 
 
 def root_of(chain: Sequence[Any], trusted: Sequence[Any]) -> str:
-    """Return the fingerprint of the trusted CA that a certificate chain (leaf first) leads to, or '' if none."""
-    certificate, intermediates = chain[0], list(chain[1:])
+    """Return the fingerprint of the trusted root CA that a certificate chain (leaf first) leads to, or '' if none."""
+    # OpenSSL and Erlang trust only a chain that ends at a self-signed certificate.
+    roots = [authority for authority in trusted if authority.subject == authority.issuer]
+    certificate, intermediates = chain[0], [*chain[1:], *trusted]
     while True:
-        root = next((authority for authority in trusted if issued_by(certificate, authority)), None)
+        root = next((authority for authority in roots if issued_by(certificate, authority)), None)
         if root is not None:
             return fingerprint(root)
         issuer = next((intermediate for intermediate in intermediates if issued_by(certificate, intermediate)), None)
@@ -189,6 +191,16 @@ def root_of(chain: Sequence[Any], trusted: Sequence[Any]) -> str:
             return ""
         intermediates.remove(issuer)
         certificate = issuer
+
+
+def find_missing_purposes(certificate: Any) -> tuple[str, ...]:  # noqa: ANN401 - cryptography may be absent
+    """Return what a certificate's extended key usage lacks. Hosts use one certificate as servers and as clients."""
+    try:
+        purposes = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+    except x509.ExtensionNotFound:
+        return ()
+    needed = {"serverAuth": ExtendedKeyUsageOID.SERVER_AUTH, "clientAuth": ExtendedKeyUsageOID.CLIENT_AUTH}
+    return tuple(name for name, purpose in needed.items() if purpose not in purposes)
 
 
 def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_path: Path) -> HostCertificate:
@@ -202,6 +214,7 @@ def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_pa
         issuer=root_of(chain, trusted),
         matches=own.public_key() == key.public_key(),
         periods=tuple((certificate.not_valid_before_utc, certificate.not_valid_after_utc) for certificate in chain),
+        missing_purposes=find_missing_purposes(own),
     )
 
 

@@ -401,3 +401,26 @@ def test_a_file_that_is_not_a_certificate_is_rejected_with_its_name(give, module
         path.write_text(content)
     with pytest.raises(module.RefusedError, match=f"n1: .*theirs.pem: {why}"):
         give(given={"n1": {"certificate": str(path), "key": str(path)}})
+
+
+def test_an_issuing_ca_is_accepted_only_together_with_its_root(give, module, tmp_path):
+    now = datetime.now(UTC)
+    root, between = module.new_signer(100, now), module.new_signer(100, now)
+    issuing, leaf, ca = module.Signer(between.key, cross(root, between)), tmp_path / "n1.pem", tmp_path / "ca.pem"
+    leaf.write_text(module.new_series("n1", HOSTS["n1"], issuing, [(now, now + timedelta(50))]))
+    options = {"given": {"n1": {"certificate": str(leaf), "key": str(leaf)}}, "hosts": {"n1": HOSTS["n1"]}}
+    ca.write_text(issuing.pem + root.pem)
+    assert give(**options, ca_file=str(ca))["certificates"]["n1"]
+    ca.write_text(issuing.pem)
+    with pytest.raises(module.RefusedError, match="must hold the root CA"):
+        give(**options, ca_file=str(ca))
+
+
+def test_a_supplied_certificate_for_servers_only_is_rejected(give, module, folder, monkeypatch):
+    now, text = datetime.now(UTC), (folder / "authority.pem").read_text()
+    signer = module.Signer(module.key_of(text, folder), module.certificates_of(text, folder)[0])
+    with monkeypatch.context() as patch:
+        patch.setattr(module.ExtendedKeyUsageOID, "CLIENT_AUTH", module.ExtendedKeyUsageOID.CODE_SIGNING)
+        (folder / "n1.pem").write_text(module.new_series("n1", HOSTS["n1"], signer, [(now, now + timedelta(50))]))
+    with pytest.raises(module.RefusedError, match="n1: the extended key usage of tls_certificate lacks clientAuth"):
+        give()
