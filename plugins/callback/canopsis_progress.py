@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import Protocol
+from typing import ClassVar, Protocol
 
 from ansible.plugins.callback import CallbackBase
 
@@ -45,6 +46,8 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type
     CALLBACK_NAME = "canopsis_progress"
     CALLBACK_NEEDS_ENABLED = True
 
+    _watcher: ClassVar[threading.Thread | None] = None
+
     def __init__(self) -> None:
         super().__init__()
         self._lock = threading.Lock()
@@ -54,7 +57,10 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type
         self._clock: Callable[[], float] = time.monotonic
 
     def v2_playbook_on_start(self, playbook: object) -> None:  # noqa: ARG002  Ansible's own signature, here and below
-        threading.Thread(target=self._watch, daemon=True).start()
+        # Ansible creates this plugin twice if callback_plugins names the collection's own folder.
+        if CallbackModule._watcher is None or not CallbackModule._watcher.is_alive():
+            CallbackModule._watcher = threading.Thread(target=self._watch, daemon=True)
+            CallbackModule._watcher.start()
 
     def v2_playbook_on_stats(self, stats: object) -> None:  # noqa: ARG002
         self._over.set()
@@ -81,6 +87,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type
             line = self.line()
             if line:
                 self._display.display(line)
+                sys.stdout.flush()
 
     def line(self) -> str:
         """Return the progress line for the current task, or '' if it is finished or has only just started."""

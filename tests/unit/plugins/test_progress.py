@@ -90,6 +90,7 @@ def test_progress_is_printed_while_a_task_runs(run, monkeypatch):
     monkeypatch.setattr(progress, "EVERY", 0.01)
     before = set(threading.enumerate())
     run.plugin.v2_playbook_on_start(None)
+    Run().plugin.v2_playbook_on_start(None)  # Ansible can create the plugin twice.
     (thread,) = set(threading.enumerate()) - before
     run.begin("n1")
     run.now += 75
