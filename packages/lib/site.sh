@@ -313,6 +313,16 @@ hand_over_files() {
     done
 }
 
+# The site that created the user is its home. Removing that site must now leave the user for this one.
+share_user() {
+    local home file
+    home=$(getent passwd "$SITE_USER" | cut -d: -f6)
+    file=$(PREFIX=$home site_file)
+    if [[ $home != "$PREFIX" && $(recorded "$file" made_user) ]]; then
+        runuser -u "$SITE_USER" -- sed -i '/^made_user /d' -- "$file"
+    fi
+}
+
 make_user() {
     mkdir -p -- "$PREFIX"
     # Look again, because the build of another site may have created the user during the checks.
@@ -320,6 +330,8 @@ make_user() {
         useradd --system --user-group --home-dir "$PREFIX" --no-create-home --shell /bin/bash "$SITE_USER"
         write_site made_user "$SITE_USER"
         say "Created the user $SITE_USER"
+    else
+        share_user
     fi
     [[ $(stat -c %U -- "$PREFIX") == "$SITE_USER" ]] || chown -R "$SITE_USER:" -- "$PREFIX"
     mkdir -p -- "$PREFIX/var/lib"

@@ -194,3 +194,14 @@ def test_removing_a_site_keeps_the_user_while_a_stopped_site_needs_it(boot):
     assert "the user canopsis stays" in boot.run(remove_user).stderr
     boot.run_ok("forget_boot", "/srv/other")
     assert "Removed the user canopsis" in boot.run_ok(remove_user)
+
+
+def test_the_site_that_created_a_user_no_longer_removes_it_once_another_site_uses_it(boot):
+    first = boot.folder / "first"
+    boot.run_ok("write_site made_user canopsis", str(first))
+    accounts = f'id() {{ :; }}; getent() {{ echo "canopsis:x:9:9::{first}:/bin/bash"; }}; runuser() {{ "${{@:4}}"; }}'
+    for prefix, made_user in ((first, "canopsis"), (boot.folder / "second", "")):
+        boot.run_ok(
+            f"{accounts}; . {ROOT}/packages/lib/files.sh; chown() {{ :; }}; SITE_USER=canopsis; make_user", str(prefix)
+        )
+        assert (first / "var/lib/site.info").read_text().removeprefix("made_user").strip() == made_user
