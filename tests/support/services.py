@@ -310,6 +310,9 @@ class Telegram(Service):
     def take(self, request: Request) -> ScriptedResponse:
         self.demand(request.path == f"/bot123:{KEY}/sendMessage", 401, "Unauthorized")
         sent = json_of(request, self.MESSAGE)
+        if str(sent["chat_id"]) == "-123":
+            upgraded = {"ok": False, "error_code": 400, "parameters": {"migrate_to_chat_id": -100123}}
+            return ScriptedResponse(400, upgraded | {"description": "Bad Request: group chat was upgraded"})
         self.demand(str(sent["chat_id"]) == "-100123", 400, "Bad Request: chat not found")
         self.demand(sent.get("message_thread_id", 7) == 7, 400, "Bad Request: message thread not found")
         rows = sent.get("reply_markup", {}).get("inline_keyboard", ())

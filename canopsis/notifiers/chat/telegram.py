@@ -5,6 +5,8 @@ from dataclasses import replace
 from html import escape
 from typing import Annotated, Any
 
+import msgspec
+
 from canopsis.core.notifications.messages.message import Message
 from canopsis.errors import InputError
 from canopsis.notifiers.buttons import DASHBOARD, SOURCE, buttons_of, fit_links, post_with_fallback
@@ -46,14 +48,21 @@ class TelegramSettings(HttpSettings, frozen=True):
 
 
 def deliver(message: Message, settings: TelegramSettings) -> Receipt:
+    response, remark = _send(message, settings), ""
+    if new_chat := response.at("parameters", "migrate_to_chat_id"):
+        response = _send(message, msgspec.structs.replace(settings, chat=str(new_chat)))
+        remark = f"; the group has become the supergroup {new_chat}, so set that as the chat"
+    response.confirmed(response.at("ok") is True, "Telegram")
+    return f"sent as message {response.at('result', 'message_id')}{remark}"
+
+
+def _send(message: Message, settings: TelegramSettings) -> HttpResponse:
     url = f"{settings.url.rstrip('/')}/bot{settings.token}/sendMessage"
-    response = post_with_fallback(
+    return post_with_fallback(
         lambda body: _with_api_status(request(settings, "POST", url, body, keep_alive=True)),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )
-    response.confirmed(response.at("ok") is True, "Telegram")
-    return f"sent as message {response.at('result', 'message_id')}"
 
 
 def _with_api_status(response: HttpResponse) -> HttpResponse:

@@ -396,3 +396,9 @@ def test_the_longest_links_leave_room_for_the_text(kind, service):
     sent = replace(LONG["emoji"], alert={**LONG["emoji"].alert, "alerts": [alert]}, ack_link=ACK_LINK)
     send(kind, sent, service.settings())
     assert (ACK_LINK in service.links, "begin" in service.shown) == (True, True)
+
+
+@of("telegram")
+def test_a_telegram_group_that_has_become_a_supergroup_still_gets_its_page(kind, service):
+    assert "supergroup -100123" in send(kind, PAGE, service.settings() | {"chat": -123})
+    assert service.buttons["Acknowledge"] == ACK_LINK
