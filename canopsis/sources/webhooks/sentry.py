@@ -47,6 +47,8 @@ def _map(payload: object, request: WebhookRequest) -> Iterator[RuleOutput]:
         event = _convert_plugin_alert(payload) | expiry
     else:
         raise InputError("data", data, _EXPECTED)
+    rule_names = [get_text(data, "triggered_rule"), *get_list(payload, "triggering_rules")]
+    event["tags"] = [*(f"rule:{name}" for name in rule_names if name and isinstance(name, str)), *event["tags"]]
     yield RuleOutput("", event, unique_key=True)
 
 
@@ -96,10 +98,14 @@ def _convert_plugin_alert(payload: object) -> Raw:
 
 def _describe_issue(document: object, *, id_field: str, title: str) -> Raw:
     key = f"issue {require_text(document, id_field, expected=_EXPECTED)}"
+    # An issue that is no error, such as that of an uptime check, gives its reason as evidence.
+    evidence = get_list(document, "occurrence", "evidenceDisplay")
+    reasons = [get_text(document, "occurrence", "subtitle")]
+    reasons += [f"{get_text(item, 'name')}: {value}" for item in evidence if (value := get_text(item, "value"))]
     return {
         "resource": key,
         "state": WARNING if get_text(document, "level") in _LOW_LEVELS else CRITICAL,
-        "output": title,
+        "output": ". ".join(filter(None, [title, *reasons])),
         "long_output": get_text(document, "culprit"),
         "alert_fingerprint": key,
     }

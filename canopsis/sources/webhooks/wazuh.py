@@ -13,7 +13,10 @@ from canopsis.sources.webhook import Raw, Source, WebhookRequest
 
 MIN_CRITICAL_LEVEL = 12
 
-_SUBJECT_PATHS = (("data", "srcip"), ("data", "dstuser"), ("syscheck", "path"), ("data", "vulnerability", "cve"))
+_SUBJECT_PATHS = (
+    *(("data", "srcip"), ("data", "dstuser"), ("syscheck", "path"), ("data", "vulnerability", "cve")),
+    *(("data", "win", "eventdata", name) for name in ("ipAddress", "targetUserName", "memberName", "image")),
+)
 """The fields that distinguish the alerts of one rule on one agent."""
 
 _LOW_FINDING_LEVELS = ("informational", "low", "medium")
@@ -52,7 +55,8 @@ def _convert_alert(alert: object, request: WebhookRequest) -> Raw:
     level = get_text(alert, "rule", "level")
     is_critical = not level.isdecimal() or float(level) >= MIN_CRITICAL_LEVEL
     description = get_text(alert, "rule", "description") or f"Rule {rule_id}"
-    subjects = [text for path in _SUBJECT_PATHS if (text := get_text(alert, *path))]
+    # Windows writes a hyphen for a value that it does not have.
+    subjects = [text for path in _SUBJECT_PATHS if (text := get_text(alert, *path)) not in ("", "-")]
     output = f"{description} ({', '.join(subjects)})" if subjects else description
     timestamp = parse_iso_timestamp(get_text(alert, "timestamp"))
     return {
@@ -60,7 +64,7 @@ def _convert_alert(alert: object, request: WebhookRequest) -> Raw:
         "resource": f"rule {rule_id}",
         "state": CRITICAL if is_critical else WARNING,
         "output": output,
-        "long_output": get_text(alert, "full_log"),
+        "long_output": get_text(alert, "full_log") or get_text(alert, "data", "win", "system", "message"),
         "timestamp": timestamp,
         "tags": [f"level:{level}", *(f"group:{group}" for group in get_list(alert, "rule", "groups"))],
         "alert_fingerprint": output,

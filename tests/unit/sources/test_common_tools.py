@@ -209,3 +209,18 @@ def test_librenms_alert_is_new_when_it_begins_or_gets_worse(state, alerted, is_n
 
 def test_librenms_transport_test_opens_no_alarm():
     assert_converts("librenms", tools.librenms(rule_id=0), state=0)
+
+
+def test_wazuh_alert_from_windows_names_its_account_and_address():
+    logon = {"win": {"eventdata": {"targetUserName": "intern", "ipAddress": "198.51.100.7"}}}
+    alert = {"rule": {"id": "60204", "level": 10, "description": "Failed logons"}, "agent": {"name": "dc1"}}
+    assert_converts("wazuh", alert | {"data": logon}, output="Failed logons (198.51.100.7, intern)")
+
+
+def test_sentry_alert_has_its_rule_and_its_reason():
+    occurrence = {"evidenceDisplay": [{"name": "Reason", "value": "certificate expired"}]}
+    event = {"issue_id": "7", "level": "error", "title": "The shop is down", "occurrence": occurrence}
+    payload = {"action": "triggered", "data": {"triggered_rule": "Wake the shop", "event": event}}
+    assert_converts(
+        "sentry", payload, output="The shop is down. Reason: certificate expired", tags=["rule:Wake the shop"]
+    )
