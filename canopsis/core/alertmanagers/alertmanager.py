@@ -38,6 +38,7 @@ class RemoteAlertStatus(msgspec.Struct, frozen=True, rename="camel"):
 
     state: str
     silenced_by: list[str] | None = None
+    muted_by: list[str] | None = None
 
 
 class RemoteAlert(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -50,6 +51,12 @@ class RemoteAlert(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     status: RemoteAlertStatus
     annotations: dict[str, str] | None = None
     generator_url: str = msgspec.field(default="", name="generatorURL")
+
+
+class RemoteGroup(msgspec.Struct, frozen=True):
+    """The alerts that one route sends together. Only here does an alert name the time intervals that mute it."""
+
+    alerts: list[RemoteAlert]
 
 
 class RemoteSilence(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -66,9 +73,11 @@ class Reading(msgspec.Struct, frozen=True, kw_only=True):
         at: When the first request was sent.
         running_since: Its start time, which changes with each restart.
         silences: Those that mute an alert, by id.
+        muted: The fingerprints of the alerts that time intervals mute on all their routes.
     """
 
     at: float
     running_since: str
     alerts: list[RemoteAlert]
     silences: dict[str, RemoteSilence]
+    muted: frozenset[str] = frozenset()

@@ -140,7 +140,8 @@ class AlertmanagerReader(Engine):
 
         Alertmanager never sent their recovery, so it takes them for already sent until its ``repeat_interval``.
         """
-        active = {key_of(alert): alert for alert in reading.alerts if alert.status.state == "active"}
+        unmuted = (alert for alert in reading.alerts if alert.fingerprint not in reading.muted)
+        active = {key_of(alert): alert for alert in unmuted if alert.status.state == "active"}
         returned = ctx.ask(alertmanagers.find_vanished, name, active.keys()) if active else {}
         if not returned:
             return

@@ -2,11 +2,16 @@
 
 import msgspec
 
-from canopsis.core.alertmanagers.alertmanager import Alertmanager, Reading, RemoteAlert, RemoteSilence
+from canopsis.core.alertmanagers.alertmanager import Alertmanager, Reading, RemoteAlert, RemoteGroup, RemoteSilence
 from canopsis.notifiers.http_call import request
 from canopsis.notifiers.write_back.alertmanager import AlertmanagerSettings
 
 MAX_BYTES = 64 << 20
+
+
+class _Status(msgspec.Struct):
+    uptime: str
+    config: dict[str, str] = {}
 
 
 def settings_of(alertmanager: Alertmanager) -> AlertmanagerSettings:
@@ -28,6 +33,16 @@ def read(alertmanager: Alertmanager, now: float) -> Reading:
     has_silences = any(alert.status.silenced_by for alert in alerts)
     silences = get("silences", list[RemoteSilence]) if has_silences else []
     # This comes last, so that an empty list from a restarted Alertmanager is never credited to its predecessor.
-    running_since = get("status", str, "uptime")
-    by_id = {silence.id: silence for silence in silences}
-    return Reading(at=now, running_since=running_since, alerts=alerts, silences=by_id)
+    status = get("status", _Status)
+    has_mute_hours = "time_intervals" in status.config.get("original", "")
+    grouped = (
+        [alert for group in get("alerts/groups", list[RemoteGroup]) for alert in group.alerts] if has_mute_hours else []
+    )
+    unmuted = {alert.fingerprint for alert in grouped if not alert.status.muted_by}
+    return Reading(
+        at=now,
+        running_since=status.uptime,
+        alerts=alerts,
+        silences={silence.id: silence for silence in silences},
+        muted=frozenset(alert.fingerprint for alert in grouped) - unmuted,
+    )
