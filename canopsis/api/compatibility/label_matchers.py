@@ -23,7 +23,7 @@ Pattern = dict[str, Any]
 
 ALLOWED = 'name="text", name!="text", name=~"expression" or name!~"expression"'
 
-_NAME = r"[a-zA-Z_][a-zA-Z0-9_]*"
+_NAME = r"""[^\s{}!=~,\\"'`]+"""
 _QUOTED = r'"((?:[^"\\]|\\.)*)"'
 _MATCHER = re.compile(rf"\s*(?:{_QUOTED}|({_NAME}))\s*(=~|!~|!=|=)\s*(?:{_QUOTED}|([^\"]*))\s*", re.DOTALL)
 _LITERAL = r"(?:[^\\.+*?()|\[\]{}^$]|\\[^A-Za-z0-9])+"
@@ -90,8 +90,13 @@ def read(given: str) -> Matcher:
     if match is None:
         raise InputError("filter", given, ALLOWED)
     quoted_name, name, operator, quoted, bare = match.groups()
-    label = name if quoted_name is None else _unescape(quoted_name)
-    return Matcher(label, bare if quoted is None else _unescape(quoted), "~" in operator, operator[0] == "=")
+    label = name if quoted_name is None else _unquote(quoted_name)
+    return Matcher(label, bare if quoted is None else _unquote(quoted), "~" in operator, operator[0] == "=")
+
+
+def _unquote(text: str) -> str:
+    """Read a quoted text as Alertmanager does, which leaves the backslash before any other character."""
+    return re.sub(r'\\(["\\n])', lambda escape: "\n" if escape[1] == "n" else escape[1], text)
 
 
 def _is_label_name(name: str) -> bool:
@@ -112,7 +117,7 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
     sent = labels_by_name(alert.labels if alert else ())
     ever_sent = labels_by_name(alarm.alert_labels or ()).keys() - set(_ENTITY_LABELS)
     derived = {name: value for name, value in _derived_labels(alarm).items() if name not in ever_sent}
-    return derived | {name: value for name, value in sent.items() if value and _is_label_name(name)}
+    return derived | {name: value for name, value in sent.items() if value}
 
 
 def _derived_labels(alarm: Alarm) -> dict[str, str]:

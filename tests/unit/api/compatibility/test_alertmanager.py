@@ -212,3 +212,8 @@ def test_a_user_who_may_only_snooze_silences_only_the_matching_alert(api):
     assert [(event["event_type"], event["alert_fingerprint"]) for event in published_events(api)] == [
         ("snooze", "probe/lag")
     ]
+
+
+def test_a_matcher_can_name_a_label_with_dots_and_keeps_the_backslashes_of_its_expression():
+    assert read("service.name=shop") == Matcher("service.name", "shop", False, True)
+    assert read(r'instance=~"web\d+"') == Matcher("instance", r"web\d+", True, True)
