@@ -18,6 +18,7 @@ from canopsis.core.structs import convert_leniently, to_input_error
 from canopsis.errors import InputError, InvalidEvent
 from canopsis.sources.conversion import BEST_MAPPING, SourceQuery, convert_payload
 from canopsis.sources.keyed_alerts import opsgenie, pagerduty
+from canopsis.sources.keyed_alerts.teams import split_by_team
 from canopsis.sources.webhook import Raw, sources
 
 _KEYED_KINDS = ("opsgenie", "pagerduty")
@@ -66,7 +67,7 @@ def _list_raw_events(
     payload = _build_webhook(sample) if sample.labels else sample.payload
     body = payload.encode() if isinstance(payload, str) else msgspec.json.encode(payload)
     if kind in _KEYED_KINDS:
-        yield _convert_keyed(kind, body, mapping) | {"connector": kind, "connector_name": name}
+        yield from split_by_team(_convert_keyed(kind, body, mapping) | {"connector": kind, "connector_name": name})
         return
     source = sources().things[kind]
     rules = RuleSet[Any, Any]() if source.rules is None else mappers

@@ -13,6 +13,7 @@ from canopsis.base.hashing import blake2b
 from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.errors import StoreError
 from canopsis.sources.conversion import BEST_MAPPING
+from canopsis.sources.keyed_alerts.teams import FURTHER_TEAMS, split_by_team
 from canopsis.sources.webhook import Raw
 from canopsis.store import keyed_alerts
 from canopsis.store.keyed_alerts import KeyedAlert
@@ -101,6 +102,12 @@ class KeyedAlerts:
         before = self.open_check(alert_id) or check
         entity = {"component": before["component"], "resource": before["resource"]}
         check = check | entity | self._source | {"alert_fingerprint": alert_id}
+        if earlier_teams := before.get(FURTHER_TEAMS):
+            # Otherwise the alert of a team that is no longer named would never end.
+            check[FURTHER_TEAMS] = [
+                *earlier_teams,
+                *(team for team in check.get(FURTHER_TEAMS, ()) if team not in earlier_teams),
+            ]
         self._change(alert_id, KeyedAlert(check, is_open=True), check)
 
     def add_past(self, alert_id: str, check: Raw, *, start: float, stop: float) -> None:
@@ -125,14 +132,15 @@ class KeyedAlerts:
         A closed alert is skipped, because its host or service may by now have a different alarm.
         """
         if check := self.open_check(alert_id):
-            names = {name: check[name] for name in ("connector", "connector_name", "component", "resource")}
-            self._changes.append(
-                _Change(names | fields | {"event_type": event_type, "alert_fingerprint": alert_id}, {})
-            )
+            names = {
+                name: check[name] for name in (*self._source, "component", "resource", FURTHER_TEAMS) if name in check
+            }
+            action = names | fields | {"event_type": event_type, "alert_fingerprint": alert_id}
+            self._changes += (_Change(event, {}) for event in split_by_team(action))
 
     def _change(self, alert_id: str, alert: KeyedAlert, event: Raw | None) -> None:
         self._known[alert_id] = alert
-        self._changes.append(_Change(event, {alert_id: alert}))
+        self._changes += (_Change(own, {alert_id: alert}) for own in (split_by_team(event) if event else [None]))
 
     def send(self, body: msgspec.Struct | None = None) -> ValidatedBatch:
         """Store the alerts, and then publish their events. Without the database, spool the request instead.

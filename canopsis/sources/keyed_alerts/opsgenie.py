@@ -12,6 +12,7 @@ from canopsis.core.alarms.labels import SENT_LABELS
 from canopsis.core.notifications.messages.message_content import is_web_url
 from canopsis.sources.alert_labels import target_names
 from canopsis.sources.keyed_alerts import name_from, tags_from
+from canopsis.sources.keyed_alerts.teams import FURTHER_TEAMS
 from canopsis.sources.webhook import Raw, with_valid_names
 
 Priority = Literal["P1", "P2", "P3", "P4", "P5"]
@@ -23,6 +24,9 @@ _ALERTMANAGER_MESSAGE = re.compile(r"\[FIRING:(\d+)\] ")
 _ALERTMANAGER_ANNOTATIONS = re.compile(r"^Annotations:\n(.*?)^Source:", re.MULTILINE | re.DOTALL)
 _ALERTMANAGER_PAIR = re.compile(r"^ - (\w+) = (.*)$", re.MULTILINE)
 """The default templates of Alertmanager. The description lists the labels and annotations of each alert."""
+
+_MAX_TEAMS = 50
+"""Opsgenie's own limit on responders."""
 
 _MAX_KEPT_TEXT = 512
 
@@ -74,16 +78,13 @@ def _zabbix_host(alert: OpsgenieAlert) -> str | None:
     return match[1] if match else None
 
 
-def _team_of(alert: OpsgenieAlert) -> object:
-    """Return the first team among the responders, or else the team that the details or a tag name."""
-    teams = [
-        responder.get("name") or responder.get("id")
-        for responder in alert.responders or ()
-        if responder.get("type", "team") == "team"
-    ]
-    teams.append((alert.details or {}).get("team"))
-    teams += [tag.removeprefix("team:") for tag in alert.tags or () if tag.startswith("team:")]
-    return next(filter(None, teams), None)
+def _teams_of(alert: OpsgenieAlert) -> list[object]:
+    """Return the teams among the responders, or else the team that the details or a tag name."""
+    responders = (responder for responder in alert.responders or () if responder.get("type", "team") == "team")
+    teams = [name for responder in responders if (name := responder.get("name") or responder.get("id"))]
+    others = [(alert.details or {}).get("team")]
+    others += [tag.removeprefix("team:") for tag in alert.tags or () if tag.startswith("team:")]
+    return list({str(team): team for team in teams}.values())[:_MAX_TEAMS] or [next(filter(None, others), None)]
 
 
 def check_of(alert: OpsgenieAlert, mapping: int) -> Raw:
@@ -93,18 +94,21 @@ def check_of(alert: OpsgenieAlert, mapping: int) -> Raw:
         for responder in alert.responders or ()
     ]
     source = None if mapping > 1 and is_web_url(alert.source) else alert.source
+    team, *further_teams = _teams_of(alert)
     check: Raw = {
         "component": name_from(alert.entity, _zabbix_host(alert), source, "opsgenie"),
         "resource": name_from(alert.message),
         "state": _state_of(alert.priority),
         "alert_priority": alert.priority or "P3",
-        "alert_team": _team_of(alert),
+        "alert_team": team,
         "alert_url": alert.source if is_web_url(alert.source) else None,
         "output": alert.message,
         "long_output": alert.description,
         "tags": tags_from(*(f"responder:{responder}" for responder in responders if responder), *alert.tags or ()),
         "extra": {"alias": alert.alias, "priority": alert.priority or "P3", "details": alert.details or {}},
     }
+    if further_teams:
+        check[FURTHER_TEAMS] = further_teams
     # Keep these fields as they were sent, because imported routing rules test them.
     sent_texts = {"message": alert.message, "entity": alert.entity, "source": alert.source}
     check["extra"] |= {name: text[:_MAX_KEPT_TEXT] for name, text in sent_texts.items() if text}

@@ -16,6 +16,7 @@ from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.formats.config_as_code import documents_of, items_of
 from canopsis.sources.keyed_alerts.opsgenie import OpsgenieAlert, check_of
+from canopsis.sources.keyed_alerts.teams import split_by_team
 from tests.support.opsgenie.account import OpsgenieAccount
 from tests.support.opsgenie.server import API_KEY, serve
 
@@ -42,7 +43,8 @@ class ImportedSite:
     def page_alert(self, alert: dict, *, tool: str = "scripts", at: datetime = NOW) -> set[str]:
         """Return the contacts who are paged first for an alert in Opsgenie's format."""
         check = check_of(msgspec.convert(alert, OpsgenieAlert), mapping=2)
-        return self.page_check(check | {"connector": "opsgenie", "connector_name": tool}, at=at)
+        checks = split_by_team(check | {"connector": "opsgenie", "connector_name": tool, "alert_fingerprint": "key"})
+        return {contact for own in checks for contact in self.page_check(own, at=at)}
 
     def page_check(self, check: dict, *, at: datetime = NOW) -> set[str]:
         event = normalise(check | {"event_type": "check"}, at.timestamp())
