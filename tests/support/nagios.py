@@ -115,7 +115,7 @@ def _configuration(folder, site_url, key):
 
 
 @contextmanager
-def real_nagios(folder, site_url="", key=""):
+def real_nagios(folder, site_url="", key="", more_objects=""):
     """With ``site_url``, Nagios sends its results and acknowledgements there, as the manual describes."""
     nagios = Nagios(folder)
     login = f"Basic {b64encode(f'{nagios.user}:{nagios.password}'.encode()).decode()}"
@@ -140,7 +140,7 @@ def real_nagios(folder, site_url="", key=""):
     main, objects = _configuration(folder, site_url, key)
     (folder / "nagios.cfg").write_text(main)
     (folder / "cgi.cfg").write_text(_CGI.format(folder))
-    (folder / "objects.cfg").write_text(objects)
+    (folder / "objects.cfg").write_text(objects + more_objects)
     with (
         running(installed("nagios4", folder / "nagios.cfg"), folder / "output.log"),
         ThreadingHTTPServer((HOST, 0), Handler) as server,

@@ -4,7 +4,8 @@ Result pages are requested by number or offset. The links in responses are never
 to the address that the user gave.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -16,6 +17,7 @@ from canopsis.formats.move_in import grafana_oncall, opsgenie, pagerduty
 from canopsis.formats.move_in.account import CHECKED_PERIOD, Account, Document
 from canopsis.formats.move_in.configuration import convert
 from canopsis.formats.move_in.imported_file import ImportedFile
+from canopsis.formats.move_in.unread_fields import FieldLedger
 
 _PAGE_SIZE = 100
 _OVERRIDE_PERIOD = timedelta(days=365)
@@ -28,7 +30,7 @@ _MARGIN = timedelta(days=2)
 class OnCallService:
     """How to import an account from an on-call service, such as PagerDuty.
 
-    ``auth_prefix`` precedes the API token in the Authorization header.
+    ``auth_prefix`` precedes the API token in the Authorization header. ``harmless`` is for ``FieldLedger``.
     """
 
     default_url: str
@@ -36,6 +38,7 @@ class OnCallService:
     accept: str = "application/json"
     fetch: Callable[[ServiceClient, datetime], Document]
     read: Callable[[Document, datetime], Account]
+    harmless: Sequence[str]
 
 
 def import_account(
@@ -51,7 +54,17 @@ def import_account(
     headers = {"Authorization": service.auth_prefix + token, "Accept": service.accept}
     client = ServiceClient(url.rstrip("/"), headers, report)
     try:
-        return convert(service.read(service.fetch(client, now), now), now, receivers)
+        ledger = FieldLedger(service.harmless)
+        data = {
+            name: [
+                ledger.track(re.sub("ies$", "y", name).removesuffix("s"), item) if isinstance(item, dict) else item
+                for item in items
+            ]
+            for name, items in service.fetch(client, now).items()
+        }
+        account = service.read(data, now)
+        ledger.add_notes(account.notes)
+        return convert(account, now, receivers)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         problem = f"the field {error} is missing" if isinstance(error, KeyError) else str(error)
         raise SiteError(f"{url} sent an unexpected response: {problem}. Check the service's name and --url.") from None
@@ -201,7 +214,11 @@ def _grafana_list(client: ServiceClient, path: str, query: Mapping[str, object])
 
 SERVICES = {
     "opsgenie": OnCallService(
-        default_url="https://api.opsgenie.com", auth_prefix="GenieKey ", fetch=_fetch_opsgenie, read=opsgenie.read
+        default_url="https://api.opsgenie.com",
+        auth_prefix="GenieKey ",
+        fetch=_fetch_opsgenie,
+        read=opsgenie.read,
+        harmless=opsgenie.HARMLESS,
     ),
     "pagerduty": OnCallService(
         default_url="https://api.pagerduty.com",
@@ -209,8 +226,13 @@ SERVICES = {
         accept="application/vnd.pagerduty+json;version=2",
         fetch=_fetch_pagerduty,
         read=pagerduty.read,
+        harmless=pagerduty.HARMLESS,
     ),
     "grafana-oncall": OnCallService(
-        default_url="", auth_prefix="", fetch=_fetch_grafana_oncall, read=grafana_oncall.read
+        default_url="",
+        auth_prefix="",
+        fetch=_fetch_grafana_oncall,
+        read=grafana_oncall.read,
+        harmless=grafana_oncall.HARMLESS,
     ),
 }

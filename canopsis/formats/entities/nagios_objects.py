@@ -1,7 +1,7 @@
 """Parses the object definitions of Nagios, Naemon, Icinga 1 and Centreon Engine, and resolves their templates."""
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from canopsis.errors import InputError
@@ -33,12 +33,15 @@ class Definition(NamedTuple):
     values: dict[str, str]
 
 
-def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Definition]:
+def definitions(lines: Iterable[str], wanted: Mapping[str, str] | Callable[[str, str], bool]) -> Iterator[Definition]:
     """Yield each Nagios definition. ``wanted`` maps the directives to keep to their canonical names.
+
+    It can also be a function that gets the kind of the object and a directive, and returns whether to keep it.
 
     Raises InputError. Errors quote only the first word of a line, because commands and variables can hold passwords.
     """
-    names = {**wanted, **{directive: directive for directive in _NOT_INHERITED}}
+    keeps = wanted if callable(wanted) else None
+    names = {**({} if callable(wanted) else wanted), **{directive: directive for directive in _NOT_INHERITED}}
     current: Definition | None = None
     for number, text in _statements(lines):
         word = text.split(None, 1)[0]
@@ -50,6 +53,8 @@ def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Def
             current.values[names[word]] = text[len(word) :].lstrip()
             continue
         elif word != "define" and word[0] != "}":
+            if keeps is not None and keeps(current.kind, word):
+                current.values[word] = text[len(word) :].lstrip()
             continue
         elif text != "}":
             allowed = f"}} on a line of its own, to end the define of line {current.line}"

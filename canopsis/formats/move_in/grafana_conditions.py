@@ -11,6 +11,12 @@ _TEMPLATE = re.compile(r"\s*\{\{-?(.*?)-?\}\}\s*", re.DOTALL)
 _LABEL_PATHS = (["commonLabels"], ["groupLabels"], ["labels"], ["alerts", 0, "labels"])
 
 _JSON_PAIR = re.compile(r'(?:\.\*)?"(\w+)":(?: ?[?*+]?|\\s[?*+]?)"([^"]*)"(?:\.\*)?')
+_OTHER_KEYS = frozenset(
+    {"receiver", "status", "externalURL", "generatorURL", "groupKey", "version", "fingerprint", "startsAt", "endsAt"}
+    | {"summary", "description", "message", "runbook_url", "title", "state", "ruleName", "ruleUrl", "valueString"}
+)
+"""The keys of Alertmanager's and Grafana's payloads, and the usual annotations."""
+
 _JSON_SYNTAX = re.compile(r'["$]|(?<!\[)\^|\\[{}\[\]]')
 
 
@@ -29,6 +35,8 @@ def convert_regex(regex: str) -> Document:
     regex = regex.replace('\\"', '"')
     pattern: Document
     if pair := _JSON_PAIR.fullmatch(regex):
+        if pair[1] in _OTHER_KEYS:
+            raise ValueError(f"the expression {regex} tests the payload's field {pair[1]}, which is no label")
         pattern = {"alert_labels": {"$regex": f"^{pair[1]}=(?:{pair[2]})$"}}
     elif _JSON_SYNTAX.search(regex):
         raise ValueError(f"the expression {regex} depends on the layout of the payload")
@@ -46,7 +54,12 @@ def _convert_expression(node: ast.expr) -> Document:
         case ast.UnaryOp(op=ast.Not(), operand=operand):
             return {"$not": _convert_expression(operand)}
         case ast.Compare(left=left, ops=[operator], comparators=[right]):
-            pattern = {"alert_labels": _convert_comparison(left, operator, right)}
+            pattern: Document = {"alert_labels": _convert_comparison(left, operator, right)}
+            label = left if _is_label(left) else right
+            default = _read_default(label)
+            if default is not None and patterns.compile(pattern)({"alert_labels": [f"{_read_label(label)}={default}"]}):
+                lacks_label = {"alert_labels": {"$not": {"$regex": f"^{re.escape(_read_label(label))}="}}}
+                pattern = match_any([pattern, lacks_label])
             return {"$not": pattern} if isinstance(operator, ast.NotEq | ast.NotIn) else pattern
     raise ValueError
 
@@ -60,6 +73,20 @@ def _convert_comparison(left: ast.expr, operator: ast.cmpop, right: ast.expr) ->
         case _, ast.In() | ast.NotIn(), _:
             return {"$regex": f"^{re.escape(_read_label(right))}=.*{re.escape(_read_text(left))}"}
     raise ValueError
+
+
+def _is_label(node: ast.expr) -> bool:
+    return not isinstance(node, ast.Constant | ast.List | ast.Tuple)
+
+
+def _read_default(node: ast.expr) -> str | None:
+    """Return the value that ``get("severity", "critical")`` has for an alert without the label."""
+    match node:
+        case ast.Call(args=[_, ast.Constant(value=None)]):
+            return None
+        case ast.Call(args=[_, default]):
+            return _read_text(default)
+    return None
 
 
 def _read_text(node: ast.expr) -> str:

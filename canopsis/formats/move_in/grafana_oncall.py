@@ -39,6 +39,15 @@ _RECIPIENTS: dict[str, tuple[TargetKind, str]] = {
 _DEFAULT_WAIT = 300
 """The seconds that Grafana OnCall waits in a step without a duration."""
 
+HARMLESS = (
+    *("*.id", "*.name", "*.team_id", "*.description_short", "*.avatar_url", "team.email", "team.grafana_id"),
+    *("user.grafana_id", "user.role", "user.slack.*", "schedule.on_call_now", "schedule.enable_web_overrides"),
+    *("schedule.final_shifts.user_*", "on_call_shift.rotation_start", "on_call_shift.schedule", "route.*.enabled"),
+    *("integration.link", "integration.inbound_email", "integration.default_route", "integration.labels"),
+    # The general notes name these.
+    *("integration.heartbeat", "integration.maintenance_*", "escalation_policy.important"),
+)
+
 
 def read(data: Document, now: datetime) -> Account:
     account = Account()
@@ -171,8 +180,12 @@ def _read_chain(chain: Document, steps: list[Document], account: Account) -> Esc
     targets = []
     delay = 0
     spans: tuple[Span, ...] = ()
-    for number, step in enumerate(sorted(steps, key=lambda step: step["position"]), 1):
-        kind = step.get("type")
+    positions = {step["position"] for step in steps}
+    for position in sorted(set(range(max(positions, default=0))) - positions):
+        text = f"Step {position + 1} is left out, because OnCall's API does not list it. Look it up there, and add it."
+        account.notes.warn(where, text)
+    for step in sorted(steps, key=lambda step: step["position"]):
+        number, kind = step["position"] + 1, step.get("type")
         if kind == "wait":
             delay += int(step.get("duration") or _DEFAULT_WAIT)
         elif kind == "notify_if_time_from_to" and step.get("notify_if_time_from") and step.get("notify_if_time_to"):

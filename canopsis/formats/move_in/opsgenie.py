@@ -49,13 +49,29 @@ _TARGET_KINDS: dict[tuple[str, str], TargetKind] = {
     ("team", "users"): "users of team",
 }
 _TYPES_WITH_ALERT_API = ("API", "Prometheus")
+HARMLESS = (
+    *("*.id", "*.name", "*.username", "*.description", "*.createdAt", "*.links", "*._parent", "*._readOnly"),
+    *("user.role", "user.verified", "user.locale", "user.skypeUsername", "user.userAddress", "user.tags"),
+    *("user.details", "user.contacts.applyOrder", "user.contacts.status.disabledReason", "user.userContacts"),
+    *("user.notification_rules.actionType", "user.notification_rules.enabled", "team.members.user.*"),
+    *("schedule.timeline.*Date", "schedule.timeline.*.order", "schedule.timeline.*.periods.type"),
+    *("schedule.timeline.*.flattenedRecipients", "schedule.overrides.alias", "*.ownerTeam.*", "escalation.repeat.*"),
+    *("integration.apiKey", "integration.allow*Access", "integration.isGlobal", "integration.assignedTeam"),
+    *("heartbeat.expired", "heartbeat.lastPingTime"),
+)
+
 _GENERAL_WARNINGS = (
     (
         "responders",
-        "An alert is routed only for the first team that it names. If alerts name further teams, users, schedules "
-        "or a team's escalation policy, write rules for their tags responder:NAME.",
+        "An alert is routed for each team that it names. If alerts name users, schedules or a team's escalation "
+        "policy, write rules for their tags responder:NAME.",
     ),
     ("account", "Alert and notification policies, forwarding rules, maintenance and logins are not imported."),
+    (
+        "contacts",
+        "Central notification templates are not imported. Where one applies to a person's role, Opsgenie ignored "
+        "their personal rules, which are their channels now.",
+    ),
 )
 
 

@@ -17,6 +17,18 @@ from canopsis.formats.move_in.account import (
     every_day,
 )
 
+HARMLESS = (
+    *("*.id", "*.type", "*.summary", "*.self", "*.html_url", "*.name", "*.description", "*.label", "*.color"),
+    *("user.role", "user.avatar_url", "user.job_title", "user.invitation_sent", "user.billed", "user.locale"),
+    *("user.created_via_sso", "user.license", "user.contact_methods.send_*", "user.contact_methods.device_type"),
+    *("user.contact_methods.sounds", "user.contact_methods.created_at", "*.http_cal_url", "*.web_cal_url"),
+    *("schedule.users", "schedule.escalation_policies", "*.rendered_coverage_percentage", "*.overrides_subschedule"),
+    *("schedule.schedule_layers.rendered_schedule_entries", "shift_based.rotations", "shift_based.escalation_policies"),
+    *("shift_based.users", "shift_based.final_schedule.*.source", "*.on_call_handoff_notifications"),
+    # The general notes name these.
+    *("user.notification_rules", "escalation_policy.services"),
+)
+
 
 def read(data: Document, now: datetime) -> Account:
     account = Account()

@@ -19,6 +19,8 @@ define command {
 define contact {
  name person
  register 0
+ host_notification_options d
+ service_notification_options c
  host_notification_commands nothing
  service_notification_commands nothing
 }
@@ -134,8 +136,7 @@ def test_the_contact_groups_of_nagios_become_the_teams_of_its_hosts(tmp_path, ca
 def test_the_user_groups_of_icinga_become_the_teams_of_its_hosts(tmp_path, capsys):
     with real_icinga(tmp_path, ICINGA_OBJECTS) as icinga:
         login = ["--user", f"{icinga.user}:{icinga.password}", "--cacert", icinga.ca_file]
-        responses = subprocess.check_output(
-            ["curl", "-fsS", *login, icinga.url + "/v1/objects/{users,hosts,notifications}"]
-        )
+        url = icinga.url + "/v1/objects/{users,hosts,services,notifications,timeperiods,dependencies}"
+        responses = subprocess.check_output(["curl", "-fsS", *login, url])
     (tmp_path / "icinga.json").write_bytes(responses)
     assert_teams_are_imported("icinga2", tmp_path / "icinga.json", capsys)

@@ -9,7 +9,7 @@ from tests.unit.formats.move_in.imported_site import NOW, ImportedSite
 PEOPLE = ("ann", "bob")
 
 
-def import_routes(*routes: dict) -> ImportedSite:
+def import_routes(*routes: dict, step_position: int = 0) -> ImportedSite:
     """Each person has a chain with their name. The default route pages Bob."""
     default = {"routing_regex": ".*", "escalation_chain_id": "bob", "is_the_last_route": True, "position": 0}
     data = {
@@ -19,7 +19,12 @@ def import_routes(*routes: dict) -> ImportedSite:
         "on_call_shifts": [],
         "escalation_chains": [{"id": name, "name": name, "team_id": "T"} for name in PEOPLE],
         "escalation_policies": [
-            {"escalation_chain_id": name, "position": 0, "type": "notify_persons", "persons_to_notify": [name]}
+            {
+                "escalation_chain_id": name,
+                "position": step_position,
+                "type": "notify_persons",
+                "persons_to_notify": [name],
+            }
             for name in PEOPLE
         ],
         "integrations": [{"id": "I", "name": "Prod", "type": "alertmanager"}],
@@ -76,6 +81,7 @@ def test_a_route_without_a_chain_pages_nobody():
         {"routing_type": "jinja2", "routing_regex": "{% if payload.x %}true{% endif %}"},
         regex('"labels": {"region'),
         regex("us-(?!west)"),
+        regex('"receiver": "east"'),
     ],
 )
 def test_a_route_that_cannot_be_converted_is_reported_and_the_default_route_pages(route):
@@ -88,3 +94,12 @@ def test_a_route_that_pages_nobody_does_not_mute_the_alerts_of_an_earlier_route_
     site = import_routes(regex("us-(?!west)"), regex("region") | {"escalation_chain_id": None})
     assert site.page_alarm(alarm("region=us-east")) == {"bob"}
     assert "route 2 of Prod: It paged nobody, and is left out" in site.warnings
+
+
+def test_the_default_of_a_lookup_applies_to_an_alert_without_that_label():
+    site = import_routes(template('payload.labels.get("severity", "critical") == "critical"'))
+    assert (site.page_alarm(alarm("job=db")), site.page_alarm(alarm("severity=info"))) == ({"ann"}, {"bob"})
+
+
+def test_a_step_that_the_api_does_not_list_is_reported():
+    assert "Step 1 is left out" in import_routes(step_position=1).warnings

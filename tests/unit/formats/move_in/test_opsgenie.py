@@ -216,3 +216,9 @@ def test_a_person_with_too_many_steps_is_still_paged(shop):
     site = import_opsgenie(shop)
     assert site.page_alert(alert()) == {"bob"}
     assert "user bob@example.org: Their notification rules do not fit" in site.warnings
+
+
+def test_a_field_that_the_import_does_not_know_is_named_with_its_item(shop):
+    assert "Its field" not in import_opsgenie(shop).comments
+    shop.schedules[shop.week["id"]]["pausedUntil"] = "2027-04-01"
+    assert "schedule Week: Its field pausedUntil is not imported." in import_opsgenie(shop).warnings
