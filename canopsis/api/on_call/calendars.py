@@ -74,7 +74,8 @@ def import_shifts(call: Call) -> Response:
     sent: ShiftImport = call.body
     rota, now = rota_of(find(call, sent.rota)), call.now
     period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or rota.timezone)
-    wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user)
+    taken_places = {overrides.import_place(override) for override in rota.overrides if override.imported}
+    wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user, taken_places)
     new, results = calendar_import.read(sent.content, wanted)
     for name in {override.contact for override in new}:
         demand_contact(call, rota.id, name, "content")

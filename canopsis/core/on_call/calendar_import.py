@@ -1,9 +1,10 @@
 """Imports an iCalendar file into a rota: each occurrence of an event that names a contact becomes an override."""
 
 import re
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import islice
+from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import msgspec
@@ -16,7 +17,7 @@ from canopsis.core.calendars.entries import NO_LENGTH, CalendarEntry, ImportHook
 from canopsis.core.calendars.events import text_of
 from canopsis.core.on_call.calendar_export import NOBODY
 from canopsis.core.on_call.names import ContactMatcher, Guest, Guests
-from canopsis.core.on_call.rota import MAX_OVERRIDES, Override
+from canopsis.core.on_call.rota import MAX_OVERRIDES, MAX_PLACE, Override
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError
 
@@ -46,13 +47,17 @@ class EventImportResult(msgspec.Struct, omit_defaults=True):
 
 @dataclass(frozen=True, slots=True)
 class ImportOptions:
-    """The options for importing a calendar into a rota. ``timezone`` applies to times that have none."""
+    """The options for importing a calendar into a rota. ``timezone`` applies to times that have none.
+
+    ``taken_places`` are those for which other calendars were imported.
+    """
 
     period: Period
     timezone: str
     names: ContactMatcher
     place: int
     by: str
+    taken_places: Collection[int] = ()
 
 
 def read(content: str, options: ImportOptions) -> tuple[list[Override], list[EventImportResult]]:
@@ -80,7 +85,30 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
         for result in results.values()
         if result.outcome != "skipped" or (result.summary and result.summary not in reported_titles)
     ]
-    return [entry for _, entry in ranked], shown
+    displaced = [part for index in range(len(ranked)) for part in _move_to_next_places(ranked, index, options)]
+    return [*(entry for _, entry in ranked), *displaced], shown
+
+
+def _move_to_next_places(
+    ranked: Sequence[tuple[int, Override]], index: int, options: ImportOptions
+) -> Iterator[Override]:
+    """Keep somebody on call at a later place while others have a shift at the same time. Raises InputError."""
+    level, shift = ranked[index]
+    displaced_at: dict[str, datetime] = {}
+    for other_level, other in map(ranked.__getitem__, range(index + 1, len(ranked))):
+        spend(1)
+        if other_level != level or other.start >= shift.stop:
+            break
+        is_substitution = other.stop <= shift.stop and (other.start, other.stop) != (shift.start, shift.stop)
+        if other.contact != shift.contact and not is_substitution:
+            displaced_at.setdefault(other.contact, other.start)
+    places = [place for place in range(shift.place + 1, MAX_PLACE + 1) if place not in options.taken_places]
+    if len(displaced_at) > len(places):
+        problem = f"more people are on call at {shift.start:%Y-%m-%d %H:%M} UTC than a rota has free places"
+        raise InputError("content", shift.contact, "fewer people at once", problem=problem, advice="Split the calendar")
+    for place, (start, stop) in zip(places, pairwise([*displaced_at.values(), shift.stop]), strict=False):
+        if start < stop:
+            yield msgspec.structs.replace(shift, start=start, stop=stop, place=place, imported_for=shift.place)
 
 
 def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventImportResult, list[Override]]:

@@ -53,15 +53,22 @@ def remove_overrides(overrides: Sequence[Override], to_remove: Sequence[Override
     ]
 
 
+def import_place(override: Override) -> int:
+    """Return the place for which the calendar of an override was imported."""
+    return override.imported_for or override.place
+
+
 def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now: float) -> list[Override]:
     """Replace the overrides from an earlier calendar import with ``new``. Manual overrides keep precedence.
 
     Only the on-call positions (primary, secondary) that occur in ``new`` are affected.
     """
-    places, new_ids = {override.place for override in new}, set(map(id_of, new))
+    places, new_ids = set(map(import_place, new)), set(map(id_of, new))
     others = [override for override in overrides if not override.imported or id_of(override) not in new_ids]
     kept = remove_overrides(
-        others, [override for override in find_overrides(others, IMPORTED, now) if override.place in places], now
+        others,
+        [override for override in find_overrides(others, IMPORTED, now) if import_place(override) in places],
+        now,
     )
     return sorted([*kept, *new], key=lambda override: (bool(override.by), not override.imported))
 

@@ -45,6 +45,9 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     place: OnCallPosition = 1
     by: Annotated[str, Meta(description="The user who added it; saving the rota keeps it.", max_length=MAX_NAME)] = ""
     imported: Annotated[bool, Meta(description="It comes from a calendar; the next import replaces it.")] = False
+    imported_for: Annotated[
+        int, Meta(description="The place for which its calendar was imported, if that is another.", ge=0, le=MAX_PLACE)
+    ] = 0
 
     def check(self, path: str = "") -> None:
         """Validate the override, or raise InputError. ``path`` is the prefix for field names in the error."""

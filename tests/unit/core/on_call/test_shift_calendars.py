@@ -177,3 +177,8 @@ def test_a_contacts_calendar_has_their_turns_as_first_and_second_in_every_rota()
         ("On call - ops", "03-30 07", "04-06 07"),
         ("Second on call - ops", "04-13 07", "04-20 07"),
     ]
+
+
+def test_of_two_people_with_the_same_shift_one_takes_the_second_place():
+    overrides, _ = import_shifts(file_of(f"UID:1\n{TIMES}\nSUMMARY:Alice Jones", f"UID:2\n{TIMES}\nSUMMARY:Zoé"))
+    assert sorted(on_call(Rota(id="ops", overrides=overrides), NOW + 5 * DAY)) == ["ajones", "zoe"]
