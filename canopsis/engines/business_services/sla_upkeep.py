@@ -77,16 +77,23 @@ class SlaUpkeep:
         for (name, span), totals in zip(spans, measured, strict=True):
             own = corrections.get(name, ())
             down[name] = ctx.ask(sums.apply_corrections, name, span, totals, corrections=own, now=now).down
-        with_downtime = {name: versions[name] for name in watched if down[name]}
-        months = {x.business_service: x for x in ctx.ask(figures.of_period, with_downtime, "", now)}
+        # A budget is exceeded only by downtime, so a healthy service without any needs no figures.
+        at_risk = {
+            service.id: versions[service.id]
+            for service in services
+            if service.id in down and (down[service.id] or self._get_budget_state(service) != OK)
+        }
+        months = {x.business_service: x for x in ctx.ask(figures.of_period, at_risk, "", now)}
 
         events = []
         for service in services:
             state, output = budget_state(service, down.get(service.id, 0), months.get(service.id))
-            alarm = self._tracker.alarm_statuses.get(service.entity_id + BUDGET_SUFFIX, HEALTHY)
             event = partial(check_event, service, state, output, now, suffix=BUDGET_SUFFIX)
             if state != OK:
                 events.append(event(down=int(down[service.id]), budget_left=months[service.id].budget_left or 0))
-            elif alarm.state != OK:
+            elif self._get_budget_state(service) != OK:
                 events.append(event())
         return events
+
+    def _get_budget_state(self, service: BusinessService) -> int:
+        return self._tracker.alarm_statuses.get(service.entity_id + BUDGET_SUFFIX, HEALTHY).state

@@ -117,3 +117,9 @@ def test_retention_spares_partial_days_corrected_months_and_the_time_after_a_del
     correction = SlaCorrection(start=february, stop=february + 60, counts_as="up", reason="", author="", created=march)
     spans = deletable_spans(versions, [correction], Period(day + 60, 200 * day))
     assert list(spans) == [(2 * day, february), (march, march + 3 * day)]
+
+
+def test_a_budget_that_is_exceeded_slowly_opens_the_alarm():
+    sla = structs.replace(OFFICE, budget_exceeded="critical")
+    service = BusinessService(id="shop", members=[], sla=sla)
+    assert [budget_state(service, last_day, june_figures(900, sla=sla))[0] for last_day in (30, 0)] == [2, 2]
