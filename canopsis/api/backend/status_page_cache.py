@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -26,7 +26,7 @@ from canopsis.core.status_pages.content import (
 from canopsis.core.status_pages.days import Day, condition_of, day_spans, summarise
 from canopsis.core.status_pages.planned_work import PlannedWork, upcoming_work
 from canopsis.core.status_pages.status_page import StatusPage
-from canopsis.errors import CanopsisError
+from canopsis.errors import CanopsisError, RequestError
 from canopsis.store import status_pages
 from canopsis.store.business_services import history, states
 from canopsis.store.maintenance.windows import windows_version
@@ -36,6 +36,9 @@ from canopsis.store.status_pages import planned_work
 
 PAGE_SECONDS, DAYS_SECONDS = 5, 60
 """Seconds for which a process caches a page, and the daily bars of a business service."""
+
+MAX_AGE = 30
+"""Seconds after which a copy is shown only if no newer one can be loaded, and then says that it is old."""
 
 
 @dataclass(frozen=True)
@@ -55,6 +58,7 @@ class PageContent:
     maintenance: list[PlannedWork]
     incidents: list[PublicIncident]
     rendered: dict[str, StaticFile] = field(default_factory=dict)
+    is_outdated: bool = False
 
     @property
     def condition(self) -> str:
@@ -63,6 +67,10 @@ class PageContent:
     @property
     def groups(self) -> list[ServiceGroup]:
         return group_rows(self.rows)
+
+    @cached_property
+    def outdated(self) -> PageContent:
+        return replace(self, is_outdated=True, rendered={})
 
     @cached_property
     def without_measurements(self) -> PageContent:
@@ -90,6 +98,12 @@ class StatusPageCache:
         is_cached = self._pages.has_value(page_id)
         with budget.unlimited():
             content = self._pages.get(page_id, PAGE_SECONDS) if is_cached else self._load_once(page_id, slot)
+            if is_cached and content is not None and self._now() - content.at > MAX_AGE:
+                # An incident may have been published since, so the reader waits.
+                with suppress(RequestError):
+                    content = self._load_once(page_id, slot)
+        if content is not None and self._now() - content.at > MAX_AGE:
+            content = content.outdated
         # While the database is unavailable, the cache returns its last copy.
         if content is not None and self._now() - content.known_until > MAX_EVALUATION_GAP:
             return content.without_measurements
@@ -102,7 +116,7 @@ class StatusPageCache:
         if shared is own:
             try:
                 with slot:
-                    own.set_result(self._pages.get(page_id, PAGE_SECONDS))
+                    own.set_result(self._pages.get(page_id, 0))
             except CanopsisError as error:
                 own.set_exception(error)
             finally:

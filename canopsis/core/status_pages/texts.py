@@ -41,6 +41,7 @@ ENGLISH = {
     "affects": "Affected services: {names}",
     "resolved_after": "Resolved after {duration}",
     "in_progress": "In progress",
+    "outdated": "This page cannot be updated now. Newer incidents may be missing.",
     "no_incidents": "No incidents were reported in the last 90 days.",
     "subscribe": "Subscribe",
     "subscribe_title": "Subscribe to updates",

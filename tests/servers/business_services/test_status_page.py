@@ -190,7 +190,9 @@ def test_an_old_copy_is_not_green_while_the_database_is_unavailable(shop, monkey
     assert GREEN in read(shop).text
     monkeypatch.setattr(status_pages, "link_key", fail)
     shop.web.now += 90
-    assert "The state of some services is not known." in shop.web.client.get("/status-page/acme").text
+    page = shop.web.client.get("/status-page/acme").text
+    assert "The state of some services is not known." in page
+    assert "Newer incidents may be missing." in page
 
 
 def test_the_page_has_its_logo_colour_and_groups(shop):
