@@ -100,5 +100,5 @@ def unsubscribe(call: Call) -> Response:
     page = call.ask(status_pages.get_page, page_id)
     if request.method != "POST":
         return notice(page, "unsubscribe_title", address=subscriber.address, button="unsubscribe")
-    call.ask(subscribers.delete, page_id, subscriber.id)
+    call.ask(subscribers.unsubscribe, page_id, subscriber.id)
     return notice(page, "unsubscribed")

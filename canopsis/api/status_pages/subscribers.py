@@ -23,6 +23,8 @@ from canopsis.store.status_pages import subscribers
 
 SubscriberState = Literal["subscribed", "unconfirmed", "suspended"]
 
+_HAS_UNSUBSCRIBED = "this reader has unsubscribed; add them singly if they ask for it"
+
 
 class NewSubscriber(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """A mail address to subscribe. An existing subscriber keeps the fields that are omitted."""
@@ -104,7 +106,13 @@ def import_subscribers(call: Call, page: StatusPage) -> Response:
     if max(len(rows), len(addresses)) > MAX_SUBSCRIBERS:
         raise InputError.over_limit("content", "the number of subscribers", f"at most {MAX_SUBSCRIBERS} on one page")
 
-    results = [_plan_row(row, stored.get(row.address), sent.language) for row in merge_repeated(rows)]
+    opt_outs = call.ask(subscribers.find_opt_outs, page.id, addresses - stored.keys())
+    results = [
+        ImportedSubscriber(line=row.line, address=row.address, outcome="refused", reason=_HAS_UNSUBSCRIBED)
+        if row.address in opt_outs
+        else _plan_row(row, stored.get(row.address), sent.language)
+        for row in merge_repeated(rows)
+    ]
     changes: dict[str, Document] = {}
     for result in results:
         if result.outcome in ("added", "changed"):

@@ -32,9 +32,10 @@ _COLLECTIONS = (
     push.KEYS,
     ack_links.KEYS,
     subscribers.COLLECTION,
+    subscribers.OPT_OUTS,
     LINKS,
 )
-_PAGE_FIELDS = {subscribers.COLLECTION: "page", LINKS: "_id"}
+_PAGE_FIELDS = {subscribers.COLLECTION: "page", subscribers.OPT_OUTS: "page", LINKS: "_id"}
 """For each collection that belongs to status pages, the field with the id of the page."""
 
 

@@ -78,5 +78,5 @@ def forget(db: Store, page_ids: Collection[str]) -> None:
     with store_errors("deleting a status page"):
         for name in (LINKS, announcements.WORK):
             db[name].delete_many({"_id": {"$in": list(page_ids)}})
-        for name in (UPDATES, subscribers.COLLECTION, announcements.COLLECTION):
+        for name in (UPDATES, subscribers.COLLECTION, subscribers.OPT_OUTS, announcements.COLLECTION):
             db[name].delete_many({"page": {"$in": list(page_ids)}})

@@ -8,7 +8,7 @@ Beside the fields of ``Subscriber``, it has:
 """
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Annotated
 
@@ -32,6 +32,9 @@ from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, sea
 
 COLLECTION, SIGN_UP_COUNTS = "status_page_subscribers", "status_page_sign_up_counts"
 """The second collection has hourly counters, of sign-ups and also of sent mails."""
+
+OPT_OUTS = "status_page_opt_outs"
+"""``{_id, page}`` for each reader who has unsubscribed. The id is the subscriber's, a hash, so no address is kept."""
 
 EXPIRY_INDEXES = (IndexModel([("purge_at", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 INDEXES = (
@@ -162,6 +165,20 @@ def delete(db: Store, page_id: str, key: str) -> Subscriber | None:
     """Delete a subscriber by id and return it, or None if it does not exist. Raises StoreError."""
     with store_errors("deleting a subscriber"):
         return _decode(db[COLLECTION].find_one_and_delete({"_id": key, "page": page_id}))
+
+
+def unsubscribe(db: Store, page_id: str, key: str) -> None:
+    """Delete a subscriber at their own request, so that no import adds them again. Raises StoreError."""
+    with store_errors("deleting a subscriber"):
+        db[OPT_OUTS].replace_one({"_id": key}, {"page": page_id}, upsert=True)
+    delete(db, page_id, key)
+
+
+def find_opt_outs(db: Store, page_id: str, addresses: Iterable[str]) -> set[str]:
+    """Return those of the addresses that have ever unsubscribed from a page. Raises StoreError."""
+    by_id = {subscriber_id(page_id, address): address for address in addresses}
+    with store_errors("reading subscribers"):
+        return {by_id[opt_out["_id"]] for opt_out in db[OPT_OUTS].find({"_id": {"$in": list(by_id)}})}
 
 
 def claim_due(db: Store, page_id: str, now: float, until: float) -> Document | None:

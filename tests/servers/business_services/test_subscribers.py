@@ -450,3 +450,12 @@ def test_an_import_adds_addresses_and_keeps_what_its_file_does_not_give(site, mo
 
     monkeypatch.setattr("canopsis.api.status_pages.subscribers.MAX_SUBSCRIBERS", 2)
     assert [site.call("POST", path, {"content": text}).status for text in (BOB, "cy@example.org")] == [200, 400]
+
+
+def test_an_old_list_does_not_subscribe_a_reader_again_who_has_unsubscribed(site):
+    site.subscribe(ANN)
+    site.publish()
+    [mail] = site.deliver()
+    site.visit("POST", link_in(mail, "unsubscribe"))
+    site.call("POST", f"{API}/subscriber-imports", {"content": f"{ANN}\n{BOB}"})
+    assert list(site.states()) == [BOB]
