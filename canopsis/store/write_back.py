@@ -35,6 +35,14 @@ def fingerprints(db: Store) -> dict[PeriodKey, str]:
         return {PeriodKey(x["rule"], x["window"], x["start"]): x["fingerprint"] for x in db[COLLECTION].find()}
 
 
+def list_windows(db: Store, rule_id: str) -> list[str]:
+    """Return the windows for which a rule has a downtime in its tool, or has yet to try a change. Raises StoreError."""
+    untried = {"rule": rule_id, "state": "waiting", "happened": WINDOW, "reason": {"$exists": False}}
+    with store_errors("reading the windows that were written back"):
+        queued = (key.split("/")[1] for key in db[notifications.COLLECTION].distinct("alarm_id", untried))
+        return sorted({*db[COLLECTION].distinct("window", {"rule": rule_id}), *queued})
+
+
 def remember(key: PeriodKey, downtime: RemoteDowntime) -> Operation:
     if not downtime.entities:
         return forget(key)

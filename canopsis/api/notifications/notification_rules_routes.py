@@ -17,8 +17,10 @@ from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_t
 from canopsis.api.rules.dry_runs import DryRunRoute
 from canopsis.core.dry_run.timeline import DryRun
 from canopsis.core.notifications.rule import KIND, NotificationRule
-from canopsis.errors import RequestError
+from canopsis.core.notifications.write_back import NOTIFIER_PREFIX
+from canopsis.errors import InputError, RequestError, bounded
 from canopsis.notifiers.notifier import notifiers
+from canopsis.store import write_back
 from canopsis.store.mongo.operations import Document
 
 _LOG = logging.getLogger(__name__)
@@ -38,9 +40,20 @@ for _name, _why in notifiers().broken.items():
     _LOG.error("the notifier %s cannot be loaded and sends nothing: %s", _name, _why)
 
 
-def _allow(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
+def _allow(call: Call, rule: NotificationRule | None, stored: Document | None) -> None:
     if rule is not None and rule.enabled:
         demand_complete(call, rule)
+    if stored is not None and stored.get("notifier", "").startswith(NOTIFIER_PREFIX):
+        _check_no_downtime_is_left(call, rule, stored)
+
+
+def _check_no_downtime_is_left(call: Call, rule: NotificationRule | None, stored: Document) -> None:
+    """Raise InputError if a change takes away the rule that must remove the downtimes which it has created."""
+    keeps_tool = rule is not None and rule.enabled and rule.notifier == stored["notifier"]
+    if not keeps_tool and (window_ids := call.ask(write_back.list_windows, stored["id"])):
+        problem = f"the downtimes of these windows would stay in the tool: {bounded(', '.join(window_ids))}"
+        advice = "First set the rule's setting windows to false, which removes them within seconds"
+        raise InputError("id", stored["id"], "a rule without downtimes", problem=problem, advice=advice)
 
 
 RULES = replace(crud_with_settings(KIND), allow=_allow)
