@@ -26,7 +26,7 @@ OUTBOX_PREFIX = "shifts:"
 QUIET_NOTIFIERS = ("mail", *sorted(CHAT_NOTIFIERS), "ntfy", "pushover", "log")
 """The notifiers that carry shift notices. The others ring a phone, open an incident or feed a program."""
 
-SMS = "sms"
+SMS, PUSH = "sms", "push"
 """Also carries the notice of a changed shift, for a person who has no quiet address."""
 
 _MAX_RECORD_AGE = 86_400

@@ -218,7 +218,10 @@ class DeliveryTurn:
     def _resolve_channel(self) -> _Channel:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
         if find_kind(self.lane.name) is SHIFT_NOTICE:
-            return _Channel(shift_notices.build_relay(self._snapshot.receiver, self._stored), Settings(), None)
+            relay = shift_notices.build_relay(
+                self._snapshot.receiver, lambda name: self._resolve_account_channel(name).notifier, self._stored
+            )
+            return _Channel(relay, Settings(), None)
         if self.lane.field == "receiver" and (contact_id := account_contact_id(self.lane.name)):
             return self._resolve_account_channel(contact_id)
         receiver = self._receiver()

@@ -10,6 +10,7 @@ from dataclasses import replace
 from canopsis.core.notifications.messages.message import Message
 from canopsis.core.notifications.recipients.receiver import Receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS, SMS
+from canopsis.core.push import push_contact_id
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers import mail
@@ -18,11 +19,15 @@ from canopsis.store.notifications import ClaimedNotification
 from canopsis.store.notifications.shift_notices import SHIFT
 
 
-def build_relay(find_receiver: Callable[[str], Receiver | None], lookup: Lookup) -> Notifier:
+def build_relay(
+    find_receiver: Callable[[str], Receiver | None], find_push: Callable[[str], Notifier], lookup: Lookup
+) -> Notifier:
     """Return a notifier that passes each notice to the receiver that the notice names."""
 
     def deliver(message: Message, _settings: Settings) -> Receipt | TicketReceipt:
         name = message.alert["receiver"]
+        if contact_id := push_contact_id(name):
+            return find_push(contact_id).deliver(message, Settings())
         receiver = find_receiver(name)
         if receiver is None or receiver.notifier not in (*QUIET_NOTIFIERS, SMS):
             raise DeliveryError(f"the receiver {name} was deleted, or no longer takes shift notices", again=False)

@@ -9,7 +9,8 @@ import msgspec
 from canopsis.core.notifications.recipients import mail_server
 from canopsis.core.notifications.recipients.directory import Directory
 from canopsis.core.notifications.shift_changes import KnownRota, RotaChange, as_deleted, encode_rota
-from canopsis.core.notifications.shift_notices import SMS, ShiftNotice, find_destinations
+from canopsis.core.notifications.shift_notices import PUSH, SMS, ShiftNotice, find_destinations
+from canopsis.core.push import push_address
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import inactive_contacts, notifications, rules
@@ -68,11 +69,13 @@ class ShiftChanges:
 def _choose_destinations(
     contact_id: str, directory: Directory, declared: _Declared, *, has_mail_server: bool, now: float
 ) -> dict[str, str]:
-    """Return a person's quiet destinations, or else their SMS, each with the kind of its notifier."""
+    """Return a person's quiet destinations, or else their SMS or push, each with the kind of its notifier."""
     find = partial(find_destinations, [f"contact:{contact_id}"], directory, declared["receiver"], now=now)
     # Nobody asked for this notice, so it must not fail on a site that is still being set up.
     quiet = {name: notifier for name, notifier in find().items() if has_mail_server or "@" not in name}
-    return quiet or find(notifiers=[SMS])
+    push = push_address(contact_id)
+    has_push = push in directory.contacts[contact_id].addresses().values() and contact_id not in directory.inactive
+    return quiet or find(notifiers=[SMS]) or ({push: PUSH} if has_push else {})
 
 
 def _list_notices(

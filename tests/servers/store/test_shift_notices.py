@@ -211,3 +211,11 @@ def test_an_absence_is_announced_and_the_stand_in_is_notified(site):
         "bob@example.org: The shifts of Bob for ops have changed",
         "room: Bob is now on call for ops",
     ]
+
+
+def test_somebody_with_only_calls_and_push_gets_a_push_about_going_on_call(site):
+    site.save("contact", "bob", name="Bob", to=["twilio_voice"], channels=[{"to": "push:bob"}])
+    site.watch_changes()
+    site.save("rota", "ops", members=["bob"], start=at(0))
+    site.wait(1)
+    assert "push:bob: Bob is now on call for ops" in site.queued()
