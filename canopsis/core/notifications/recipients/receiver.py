@@ -44,14 +44,12 @@ class Receiver(ConfigObject, kw_only=True):
         default_factory=dict
     )
     per_minute: Annotated[
-        int,
+        Annotated[int, Meta(ge=1, le=100_000)] | None,
         Meta(
             description="At most this many messages in any minute; none is dropped. "
-            "The default of 10 means 120 for PagerDuty, JSM and Pushover, and 4 for Teams.",
-            ge=1,
-            le=100_000,
+            "Empty: 120 for PagerDuty, JSM and Pushover, 4 for Teams, and otherwise 10."
         ),
-    ] = DEFAULT_PER_MINUTE
+    ] = None
     pager: Annotated[bool, Meta(description="It wakes somebody, so it counts like a person.")] = False
 
     @property
@@ -66,8 +64,7 @@ class Receiver(ConfigObject, kw_only=True):
     @property
     def rate_limit(self) -> int:
         """The messages per minute that it is sent at most."""
-        has_default_rate = self.per_minute == DEFAULT_PER_MINUTE
-        return _DEFAULT_RATES.get(self.notifier, self.per_minute) if has_default_rate else self.per_minute
+        return self.per_minute or _DEFAULT_RATES.get(self.notifier, DEFAULT_PER_MINUTE)
 
     @property
     def needs_phone(self) -> bool:
