@@ -13,6 +13,7 @@ from canopsis.core.references.fields import PATTERN, refers_to
 from canopsis.core.schedules.dates import as_iso
 from canopsis.core.schedules.schedule import Schedule, with_zone
 from canopsis.core.structs import convert_leniently, prepare, to_input_error
+from canopsis.core.text import replace_controls
 from canopsis.errors import InputError, InvalidRule
 
 MAX_DESCRIPTION = 1000
@@ -162,6 +163,9 @@ def parse[D: ConfigObject](struct: type[D], document: object, where: str = "") -
     name = _name_of(document, where)
     try:
         rule = convert_leniently(_in_zone(struct, document), struct)
+        if isinstance(display_name := getattr(rule, "name", None), str):
+            # Names become part of subjects, chat messages and terminal output.
+            msgspec.structs.force_setattr(rule, "name", replace_controls(display_name))
         rule.check()
     except msgspec.ValidationError as error:
         invalid = to_input_error(error, document, struct)
