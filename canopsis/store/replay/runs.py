@@ -92,6 +92,11 @@ def report_progress(db: Store, replay_id: str, progress: ReplayProgress) -> bool
     return _update(db, replay_id, msgspec.to_builtins(progress) | {"alive": datetime.now(UTC)})
 
 
+def keep_alive(db: Store, replay_id: str) -> bool:
+    """Return False if the replay is not wanted any more."""
+    return _update(db, replay_id, {"alive": datetime.now(UTC)})
+
+
 def finish(db: Store, replay_id: str, result: ReplayResult, problems: list[ReplayProblem]) -> None:
     encoded = zstd.compress(msgspec.json.encode(problems))
     _update(db, replay_id, {"status": "done", "result": msgspec.to_builtins(result), "problems": encoded})
