@@ -103,7 +103,9 @@ def _format_result(result: ReplayResult, problems: Sequence[ReplayProblem], *, h
     yield ""
     if result.recipients:
         header = ("RECIPIENT", "REALLY SENT", "PAGES", "NIGHTS DISTURBED")
-        yield from table(header, map(_format_recipient, result.recipients)).splitlines()
+        yield from table(
+            header, (_format_recipient(row, has_nights=result.has_nights) for row in result.recipients)
+        ).splitlines()
     else:
         yield "Nobody is paged."
     if result.differences:
@@ -119,8 +121,8 @@ def _format_result(result: ReplayResult, problems: Sequence[ReplayProblem], *, h
         )
 
 
-def _format_recipient(row: ReplayRecipient) -> Sequence[object]:
-    nights = _format_change(row.before.nights, row.after.nights) if row.is_person else "-"
+def _format_recipient(row: ReplayRecipient, *, has_nights: bool) -> Sequence[object]:
+    nights = _format_change(row.before.nights, row.after.nights) if row.is_person and has_nights else "-"
     return row.name, row.sent.pages, _format_change(row.before.pages, row.after.pages), nights
 
 

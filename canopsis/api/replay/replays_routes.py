@@ -1,11 +1,12 @@
 """Routes to replay the past under a draft configuration, to follow the replay, and to read its result."""
 
-from typing import Annotated, Any
+from typing import Annotated, Any, cast
 
 import msgspec
 from flask import Response
 from msgspec import Meta
 
+from canopsis.api.auth import Identity
 from canopsis.api.config_as_code.planning import DesiredConfig, Planner
 from canopsis.api.http.body import MAX_BODY, body_of
 from canopsis.api.http.call import Call
@@ -72,7 +73,10 @@ def start(call: Call) -> Response:
 
 @resource.get(_PATH, "Show the progress of a replay, and then its result.", answer=Replay, **_ON_REPLAY)
 def show(call: Call) -> Response:
-    return one(_find(call))
+    replay = _find(call)
+    if replay.result is not None and call.site.roles.reach(cast(Identity, call.identity), "workload:read") is not None:
+        replay.result.hide_nights()
+    return one(replay)
 
 
 @resource.get(

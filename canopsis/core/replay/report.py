@@ -68,3 +68,9 @@ class ReplayResult(msgspec.Struct, kw_only=True):
     recipients: Annotated[list[ReplayRecipient], Meta(description="People first, the largest change first.")]
     differences: Annotated[dict[Difference, int], Meta(description="The number of problems that differ in each way.")]
     caveats: Annotated[list[ReplayCaveat], Meta(description="What the stored history cannot tell.")]
+    has_nights: Annotated[bool, Meta(description="False without the right `workload:read`: all nights are 0.")] = True
+
+    def hide_nights(self) -> None:
+        self.has_nights = False
+        for row in self.recipients:
+            row.sent, row.before, row.after = (ReplayLoad(load.pages) for load in (row.sent, row.before, row.after))

@@ -7,7 +7,7 @@ import { ReplayProblems } from "./problems.js";
 /** @typedef {{pages: number, nights: number}} Load */
 /** @typedef {{id: string, name: string, is_person: boolean, sent: Load, before: Load, after: Load, problems: number}} Recipient */
 /** @typedef {{text: string, names?: string[], count?: number, time?: number}} Caveat */
-/** @typedef {{since: number, alarms: number, recipients: Recipient[], differences: Record<string, number>, caveats: Caveat[]}} Result */
+/** @typedef {{since: number, alarms: number, recipients: Recipient[], differences: Record<string, number>, caveats: Caveat[], has_nights: boolean}} Result */
 
 const MAX_CHARTED = 12;
 
@@ -34,9 +34,9 @@ export function ReplayResult({ id, result }) {
       recipients.length > 0 &&
       html`<div class="charts">
         <${Chart} title=${t("Pages")} figure="pages" recipients=${charted} />
-        ${people.length > 0 && html`<${Chart} title=${t("Nights disturbed")} figure="nights" recipients=${charted} />`}
+        ${people.length > 0 && result.has_nights && html`<${Chart} title=${t("Nights disturbed")} figure="nights" recipients=${charted} />`}
       </div>
-      <${Table} recipients=${recipients} choose=${setChosen} />`
+      <${Table} recipients=${recipients} hasNights=${result.has_nights} choose=${setChosen} />`
     }
     ${
       total > 0 &&
@@ -72,8 +72,8 @@ function Chart({ title, figure, recipients }) {
   </figure>`;
 }
 
-/** @param {{recipients: Recipient[], choose: (recipient: Recipient) => void}} props */
-function Table({ recipients, choose }) {
+/** @param {{recipients: Recipient[], hasNights: boolean, choose: (recipient: Recipient) => void}} props */
+function Table({ recipients, hasNights, choose }) {
   const header = [t("Recipient"), t("Pages"), t("Nights disturbed"), t("Really sent"), t("Problems that differ")];
   const row = (/** @type {Recipient} */ recipient) => {
     const { name, sent, before, after, problems } = recipient;
@@ -82,7 +82,7 @@ function Table({ recipients, choose }) {
     return html`<tr>
       <th scope="row">${name}</th>
       <td><${Change} before=${before.pages} after=${after.pages} /></td>
-      <td>${recipient.is_person ? html`<${Change} before=${before.nights} after=${after.nights} />` : "–"}</td>
+      <td>${recipient.is_person && hasNights ? html`<${Change} before=${before.nights} after=${after.nights} />` : "–"}</td>
       <td>${number(sent.pages)}</td>
       <td>${problems ? button : "0"}</td>
     </tr>`;

@@ -38,7 +38,7 @@ class PagingSite(Clockwork):
         [started] = self.web.data("POST", "/replays", {"items": list(items)} | options, "admin")
         path = f"/replays/{started['id']}"
         eventually(lambda: self.web.data("GET", path)[0]["status"] != "running", 120)
-        [replay] = self.web.data("GET", path)
+        [replay] = self.web.data("GET", path, role="admin")
         assert (replay["status"], replay["error"]) == ("done", "")
         assert replay["alarms_done"] <= replay["alarms_total"]
         return replay["result"] | {"problems": self.web.data("GET", f"{path}/problems"), "path": path}

@@ -179,3 +179,10 @@ def test_one_replay_runs_at_a_time_until_it_is_stopped_or_its_process_is_gone(si
     site.db[runs.COLLECTION].update_one({"_id": "second"}, {"$set": {"alive": datetime.now(UTC) - timedelta(hours=1)}})
     assert site.replay()["alarms"] == 0
     assert site.web.data("GET", "/replays/second")[0]["error"] == runs.STOPPED
+
+
+def test_only_those_who_may_read_the_workload_see_nights(site):
+    fail(site, "web/ignored", 1800, then=12 * HOUR)
+    path = site.replay()["path"]
+    seen = {role: site.web.data("GET", path, role=role)[0]["result"] for role in ("admin", "operator")}
+    assert [loads(result, "before")["Ann"] for result in seen.values()] == [(1, 1), (1, 0)]
