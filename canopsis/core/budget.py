@@ -1,10 +1,11 @@
-"""Limits the work that one request may spend on expanding calendars, recurrence rules and rotas.
+"""Limits the work that one request, or one item of a periodic task, may cost.
 
-A short input can describe millions of periods. Code that expands such input calls ``spend`` as it goes, and the API
-runs every request inside ``limited``, so no route can forget the limit. Work is counted in steps and not in time:
-a busy host does not reject what an idle one accepts. A step is roughly a microsecond.
+A short input can describe millions of periods or messages. Code that expands such input calls ``spend`` as it goes.
+The API runs every request inside ``limited``, and ``FailedItems`` every item, so no route or task can forget the limit.
+Work is counted in steps and not in time: a busy host does not reject what an idle one accepts. A step is roughly a
+microsecond.
 
-Outside ``limited``, as in the engines, ``spend`` does nothing.
+Outside ``limited``, as in the processing of events, ``spend`` does nothing.
 """
 
 from collections.abc import Iterator
@@ -16,13 +17,13 @@ from math import inf
 from canopsis.errors import CanopsisError, InputError
 
 MAX_STEPS = 10_000_000
-"""The work limit of one API request. Importing a calendar of 10,000 weekly series uses about two thirds of it."""
+"""The work limit. Importing a calendar of 10,000 weekly series uses about two thirds of it."""
 
-_REMEDY = "fewer events or rules at once, simpler recurrence rules, or a shorter time range"
+_REMEDY = "fewer events, rules or recipients at once, simpler recurrence rules, or a shorter time range"
 
 
 class _BudgetExhaustedError(CanopsisError):
-    """Aborts a request that exceeds its work limit.
+    """Aborts a block that exceeds its work limit.
 
     It is not an InputError, because code that skips invalid items catches those and would carry on.
     """
@@ -37,7 +38,7 @@ _current: ContextVar[_Budget | None] = ContextVar("budget", default=None)
 
 
 def spend(steps: int) -> None:
-    """Charge ``steps`` units of work to the current API request's CPU budget, if it has one."""
+    """Charge ``steps`` units of work to the current budget, if there is one."""
     budget = _current.get()
     if budget is not None:
         budget.steps_left -= steps
@@ -52,8 +53,8 @@ def limited(steps: float = MAX_STEPS) -> Iterator[None]:
     try:
         yield
     except _BudgetExhaustedError:
-        message = f"this request has too many dates to calculate; try {_REMEDY}"
-        raise InputError("request", "too many dates", _REMEDY, message) from None
+        message = f"this is too much work to calculate; try {_REMEDY}"
+        raise InputError("request", "too much work", _REMEDY, message) from None
     finally:
         _current.reset(token)
 

@@ -1,10 +1,11 @@
-"""Lets a periodic task skip an object, such as an alarm or a metric, that raises an error, and process the rest."""
+"""Lets a periodic task skip an object, such as an alarm or a metric, that fails or costs too much, and go on."""
 
 import logging
 from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import NamedTuple
 
+from canopsis.core import budget
 from canopsis.errors import StoreError, reason_of
 
 RETRY_SECONDS = 60.0
@@ -36,7 +37,8 @@ class FailedItems:
         if last is not None and monotonic() - last.at < RETRY_SECONDS:
             return None
         try:
-            result = work(*args, **kwargs)
+            with budget.limited():
+                result = work(*args, **kwargs)
         except StoreError:
             raise
         except Exception as error:  # noqa: BLE001 - a bug on one item must not stop the others
@@ -57,7 +59,8 @@ class FailedItems:
             return [] if result is None else [result]
         if not any(f"{noun} {item_id}" in self._failures for item_id in ids):
             try:
-                return [work(ids)]
+                with budget.limited():
+                    return [work(ids)]
             except StoreError:
                 raise
             except Exception as error:  # noqa: BLE001 - the attempts below report it

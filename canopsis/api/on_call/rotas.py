@@ -20,6 +20,7 @@ from canopsis.api.rules.references import check_forwarding
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.core.on_call import contact
+from canopsis.core.on_call.duty import check_cost
 from canopsis.core.on_call.edits import continue_turns
 from canopsis.core.on_call.overrides import prune_overrides
 from canopsis.core.on_call.rota import KIND, Override, Rota
@@ -64,6 +65,7 @@ def _allow(call: Call, sent: Rota | None, stored: Document | None) -> None:
         _check_announce(call, sent, stored or {})
         for name, field in sent.contacts(call.now).items():
             demand_own_person(call, name, field)
+        check_cost(sent, call.now)
     elif call.scope is not None:
         raise RequestError(403, "A team cannot delete its rota. Ask an admin.")
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from canopsis.core import budget
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.dry_run.configuration import SiteConfiguration
 from canopsis.core.dry_run.worker import AlarmUpdate, SimulatedWorker
@@ -14,10 +15,14 @@ from canopsis.core.notifications.paging.decision import Decision, decide
 from canopsis.core.notifications.paging.group import Holds, TrackedAlarm
 from canopsis.core.notifications.paging.log import NO_DESTINATION, LogEntry
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, notification_id
-from canopsis.core.notifications.paging.rounds import SETTLING_TIME, Pager, StoredState, track
+from canopsis.core.notifications.paging.rounds import SETTLING_TIME, Pager, StoredState
 from canopsis.core.notifications.paging.routing import build_log_entry, is_relevant, route_change
 from canopsis.core.runbooks.hold import RepairHold
 from canopsis.core.schedules.durations import MAX_DURATION_SECONDS
+
+_STEPS_PER_PROBLEM = 100
+_STEPS_PER_LOG_ENTRY = 10
+_STEPS_PER_MESSAGE = 500
 
 
 class SentMessage(NamedTuple):
@@ -60,13 +65,21 @@ class _MemoryRecords:
         return [TrackedAlarm(alarm.id, alarm.entity_id, alarm.paging) for alarm in alarms if alarm.paging]
 
     def read_log(self, history_ids: Collection[str]) -> list[LogEntry]:
-        return [entry for history_id in history_ids for entry in self._log.get(history_id, {}).values()]
+        entries = [entry for history_id in history_ids for entry in self._log.get(history_id, {}).values()]
+        budget.spend(_STEPS_PER_LOG_ENTRY * len(entries))
+        return entries
 
     def find_repairs(self, _alarm_ids: Collection[str], _now: float, /) -> Mapping[str, RepairHold]:
         return {}
 
 
 class SimulatedSender:
+    """The sender of a dry run.
+
+    Attributes:
+        decisions: The state of the groups that the last ``send_due`` has evaluated, after their messages.
+    """
+
     def __init__(self, configuration: SiteConfiguration, worker: SimulatedWorker) -> None:
         self._configuration = configuration
         self._worker = worker
@@ -76,6 +89,7 @@ class SimulatedSender:
         self._has_notifiers = any(rule.rule.notifier for rule in configuration.rules.rules)
         self._notified_by: dict[str, set[str]] = {}
         self._queued: list[SentMessage] = []
+        self.decisions: list[Decision] = []
 
     @property
     def next_due_at(self) -> float:
@@ -103,11 +117,15 @@ class SimulatedSender:
 
     def send_due(self, now: float) -> Iterator[SentMessage]:
         """Yield all messages that are owed at this time. A delivery can make further ones due."""
-        queued, self._queued = self._queued, []
+        queued, self._queued, self.decisions = self._queued, [], []
+        budget.spend(_STEPS_PER_MESSAGE * len(queued))
         yield from queued
         recorder, directory = self._configuration.recorder, self._configuration.directory
         while self._pager.is_due(now):
             result = self._pager.run_round(self._records, recorder, directory, _build_holds(now), now)
+            problem_count = sum(len(decision.problems) for decision in result.decisions)
+            budget.spend(_STEPS_PER_PROBLEM * problem_count + _STEPS_PER_MESSAGE * len(result.messages))
+            self.decisions += [decision for decision in result.decisions if not decision.messages]
             for entry_id in result.released:
                 self._records.release(entry_id)
             for message in result.messages:
@@ -129,11 +147,9 @@ class SimulatedSender:
         return alarm_id in self._pager.tracker.alarms
 
     def decide_all(self, now: float) -> Decision:
-        """Return the state of every problem, to explain it. Call it after ``send_due``."""
-        configuration = self._configuration
-        alarms = [
-            track(alarm, configuration.recorder) for alarm in self._records.read_alarms(self._pager.tracker.alarms)
-        ]
+        """Return the state of every problem. Call it after ``send_due``."""
+        configuration, alarms = self._configuration, list(self._pager.tracker.alarms.values())
+        budget.spend(_STEPS_PER_PROBLEM * len(alarms))
         log = self._records.read_log({name for alarm in alarms for name in (alarm.id, alarm.history.id)})
         rules = {rule.id: rule for rule in configuration.rules.rules}
         return decide(alarms, log, rules=rules, directory=configuration.directory, holds=_build_holds(now), now=now)

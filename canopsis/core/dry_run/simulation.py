@@ -61,7 +61,7 @@ class Simulation:
     The moments must include every ``next_due_at``.
 
     Attributes:
-        changed_ids: The alarms whose change was published since the caller last cleared this.
+        updated_ids: The alarms that were added or changed since the caller last cleared this.
     """
 
     def __init__(self, configuration: SiteConfiguration, read_entity: ReadEntity, start: float) -> None:
@@ -70,7 +70,7 @@ class Simulation:
         self.sender = SimulatedSender(configuration, self.worker)
         self._grouping = SimulatedGrouping(configuration.grouping, self.worker)
         self._configuration = configuration
-        self.changed_ids: dict[str, None] = {}
+        self.updated_ids: dict[str, None] = {}
         self._timers = _Timers()
         self._resolved = _Timers()
         """For each resolved alarm, when to see whether the sender has finished with it."""
@@ -91,6 +91,7 @@ class Simulation:
         """Add open alarms with their paging histories. They keep their groups, whose other alarms may be missing."""
         for alarm in alarms:
             self._adopted.add(alarm.id)
+            self.updated_ids[alarm.id] = None
             self.worker.store(alarm)
             self._set_timer(alarm)
             self._window_changes.put(alarm.id, self.now)
@@ -162,8 +163,8 @@ class Simulation:
     def _note_update(self, update: AlarmUpdate) -> None:
         alarm = update.alarm
         self._set_timer(alarm)
+        self.updated_ids[alarm.id] = None
         if update.published is not None:
-            self.changed_ids[alarm.id] = None
             self._watch_windows(alarm)
         if not alarm.open:
             self._resolved.put(alarm.id, self.now + _RESOLVED_KEPT)

@@ -40,12 +40,12 @@ from canopsis.core.schedules.durations import seconds_of
 from canopsis.core.subject import entity_label, names_of, source_type_of
 
 MAX_OPEN_ENDED_MOMENTS = 300
-"""A dry run without a duration stops after this many moments, even if an escalation has further steps."""
+"""A dry run without a duration stops this many moments after its last input, even if more steps would follow."""
 
 OPERATOR = "An operator"
 
 _STEPS_PER_MOMENT = 500
-_STEPS_PER_ALARM = 50
+_STEPS_PER_CHANGE = 500
 _ROUTINE: Sequence[Occasion] = ("reminder", "handover", "fallback")
 """Messages with these reasons recur while an alarm fails, so they do not extend a dry run without a duration."""
 
@@ -134,21 +134,23 @@ class _TimelineBuilder:
         self._add_stored_alarms()
         now, moments = given.start, 0
         while True:
-            budget.spend(_STEPS_PER_MOMENT + _STEPS_PER_ALARM * len(simulation.worker.alarms))
+            budget.spend(_STEPS_PER_MOMENT)
             simulation.advance(now)
             while inputs and inputs[0][0] <= now:
                 self._perform(inputs.popleft()[1])
             self._messages += map(self._describe_message, simulation.settle())
-            decision = simulation.sender.decide_all(now)
-            self._note_state(decision)
+            self._note_state()
 
-            moments += 1
+            moments += not inputs
+            next_at = min(simulation.next_due_at, inputs[0][0] if inputs else inf)
             if given.duration is None:
-                stop = max(self._find_horizon(decision), inputs[-1][0] if inputs else now)
-                stop = stop if moments < MAX_OPEN_ENDED_MOMENTS else now
-            now = min(simulation.next_due_at, inputs[0][0] if inputs else inf)
-            if now > stop:
+                if moments >= MAX_OPEN_ENDED_MOMENTS:
+                    stop = now
+                elif not inputs and (stop == inf or next_at > stop):
+                    stop = self._find_horizon(simulation.sender.decide_all(now))
+            if next_at > stop:
                 break
+            now = next_at
         return DryRun(
             alarm_id=given.alarms[0].id if given.alarms else "",
             start=given.start,
@@ -202,12 +204,17 @@ class _TimelineBuilder:
                 event.extra = {WITH_CAUSE: True} if alarm in followers else {}
                 yield event
 
-    def _note_state(self, decision: Decision) -> None:
-        failing = [alarm for alarm in self._simulation.worker.list_open() if alarm.state]
+    def _note_state(self) -> None:
+        simulation = self._simulation
+        changed = [simulation.worker.alarms[alarm_id] for alarm_id in simulation.updated_ids]
+        simulation.updated_ids.clear()
+        budget.spend(_STEPS_PER_CHANGE * len(changed))
+        failing = [alarm for alarm in changed if alarm.open and alarm.state]
         self._failing |= {alarm.entity_id: alarm for alarm in failing}
         findings = [finding for alarm in failing for finding in self._list_direct_holds(alarm)]
-        for part in split_by_member(decision).values():
-            findings += [*list_holds(part), *list_obstacles(decision, part)]
+        for decision in simulation.sender.decisions:
+            for part in split_by_member(decision).values():
+                findings += [*list_holds(part), *list_obstacles(decision, part)]
         for finding in findings:
             self._held.setdefault((finding.rule, finding.reason, finding.detail, finding.through), finding)
 

@@ -5,11 +5,17 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
+from canopsis.core import budget
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shift_record import RotaRecord
-from canopsis.core.on_call.shifts import Shift
+from canopsis.core.on_call.shifts import Shift, between
+from canopsis.errors import InputError
 
 LOOKAHEAD = 90 * 86_400
 """How far ahead to search for the next handover or gap in coverage, in seconds."""
+
+_MAX_STEPS_OF_ROTA = budget.MAX_STEPS // 10
+"""Lists and periodic tasks compute many rotas at once, so one rota gets only a part of the work limit."""
 
 
 class Person(msgspec.Struct):
@@ -57,3 +63,15 @@ def duty_of(record: RotaRecord, now: float) -> Duty | None:
     until, next_person = (following.start, person_at(following, 0)) if following else (None, None)
     shadows = [Person(contact, version.names[contact]) for contact in current.shadows]
     return Duty(rota.id, rota.description, first, second, until, next_person, gap, name=rota.name, shadows=shadows)
+
+
+def check_cost(rota: Rota, now: float) -> None:
+    """Raise InputError if the coming shifts of a rota take too much work to compute."""
+    try:
+        with budget.limited(_MAX_STEPS_OF_ROTA):
+            for _shift in between(rota, now, now + LOOKAHEAD):
+                pass
+    except InputError:
+        problem = "who is on call can change too often"
+        advice = "Use fewer layers, fewer periods in their hours, or longer turns"
+        raise InputError("layers", len(rota.layers), "a simpler rota", problem=problem, advice=advice) from None

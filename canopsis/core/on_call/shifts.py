@@ -23,7 +23,8 @@ from canopsis.core.schedules.zones import local, zone_of
 
 Reason = Literal["turn", "override", "off-hours", "gap"]
 
-_STEPS_PER_PIECE = 20
+_STEPS_PER_PIECE = 10
+_STEPS_PER_TURN = 10
 _REASON_DESCRIPTION = "Nobody is on call in a `gap`, and in `off-hours`, which lie outside the hours of the rota."
 
 
@@ -70,17 +71,20 @@ def _merge(pieces: Iterator[Shift]) -> Iterator[Shift]:
 
 def _pieces(rota: Rota, now: float, until: float) -> Iterator[Shift]:
     """Yield a rota's shifts, split at every point where the contacts on call could change."""
-    layers = rota.list_layers()
+    layers = rota.list_layers()[::-1]
+    running = [Shift(now, now, [], "gap")] * len(layers)
     for stop, overrides in _override_intervals(rota.overrides, now, until):
         while now < stop:
-            spend(len(overrides))
+            spend(_STEPS_PER_PIECE + len(layers) + len(overrides))
             turns: list[Shift] = []
             shadow_turns: list[Shift] = []
-            for layer in reversed(layers):
-                (shadow_turns if layer.shadow else turns).append(_turn_of(layer, rota.holidays, now))
-            piece_stop = min(stop, *(turn.stop for turn in (*turns, *shadow_turns)))
+            for index, layer in enumerate(layers):
+                if running[index].stop <= now:
+                    running[index] = _turn_of(layer, rota.holidays, now)
+                (shadow_turns if layer.shadow else turns).append(running[index])
+            piece_stop = min(stop, *(turn.stop for turn in running))
 
-            turn = structs.replace(_choose_turn(rota, turns, now), stop=piece_stop)
+            turn = structs.replace(_choose_turn(rota, turns, now), start=now, stop=piece_stop)
             if isinstance(rota, RotaWithAbsences):
                 piece = _apply_absences(rota, turn, overrides)
             else:
@@ -166,7 +170,7 @@ def _override_intervals(
 
 def _turn_of(layer: RotaLayer, holidays: Sequence[str], now: float) -> Shift:
     """Return whom a layer puts on call from ``now`` until its next possible change."""
-    spend(_STEPS_PER_PIECE + 2 * len(layer.hours))
+    spend(_STEPS_PER_TURN + 2 * len(layer.hours))
     periods = _next_covered_periods(layer, holidays, now)
     stop = max((period.stop for period in periods if period.start <= now), default=inf)
     if layer.hours and stop == inf:

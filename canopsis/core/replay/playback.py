@@ -97,9 +97,9 @@ class Playback:
     def _settle(self) -> None:
         simulation = self._simulation
         messages = simulation.settle()
-        for alarm_id in simulation.changed_ids:
+        for alarm_id in simulation.updated_ids:
             self._note_state(simulation.worker.alarms[alarm_id])
-        simulation.changed_ids.clear()
+        simulation.updated_ids.clear()
         self._note_pages(messages)
         self._note_pages(simulation.forget_finished())
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack
 from typing import Any
 
+from canopsis.core import budget
 from canopsis.core.notifications.messages.wording import MAX_LISTED
 from canopsis.core.notifications.paging.group import Holds
 from canopsis.core.notifications.paging.log import NO_DESTINATION
@@ -45,7 +46,8 @@ class Dispatcher:
         self._recorder = LiveRecorder(rules)
         self._declared = declared
         self._runbooks = LiveRules(runbook.KIND)
-        self._pager = Pager(failed.attempt)
+        # A storm can exceed any limit on work, and must still be paged.
+        self._pager = Pager(lambda item, work: failed.attempt(item, budget.unlimited()(work)))
         self._configuration: tuple[Recorder, Mapping[str, Any], Directory] | None = None
         self._started_at: float | None = None
         self._settled_until: float | None = None

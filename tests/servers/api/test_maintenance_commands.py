@@ -176,7 +176,7 @@ def test_a_request_that_expands_too_many_dates_is_rejected_and_changes_nothing(s
     good = "UID:good DTSTART:20260326T220000Z DURATION:PT1H"
     content = calendar_of(good, *(f"UID:{number} {never}" for number in range(5000)))
     response = site.call("POST", "/maintenance-calendar", {"content": content, "hosts": ["db1"]}, "db")
-    assert (response.status, b"too many dates" in response.data) == (400, True)
+    assert (response.status, b"too much work" in response.data) == (400, True)
     assert db.rules.count_documents({"kind": "maintenance-window"}) == 0
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from canopsis.core import budget
 from canopsis.errors import StoreError
 from canopsis.runtime import failed_items
 from canopsis.runtime.failed_items import FORGET_SECONDS, RETRY_SECONDS, FailedItems
@@ -37,3 +38,15 @@ def test_a_database_outage_propagates_without_marking_the_item_as_failed():
     with pytest.raises(StoreError):
         failed.attempt_batch("row", ["a"], read)
     assert failed.names() == []
+
+
+def test_an_item_that_exceeds_the_limit_on_work_is_set_aside_and_the_others_go_on():
+    def work(ids):
+        budget.spend(budget.MAX_STEPS + 1 if "endless" in ids else 1)
+        return list(ids)
+
+    failed = FailedItems()
+    assert (failed.attempt_batch("rota", ["endless", "weekly"], work), failed.names()) == (
+        [["weekly"]],
+        ["rota endless"],
+    )

@@ -4,7 +4,7 @@ Everything in memory is a copy of stored facts. The delivery log is read again f
 failed is simply owed again.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
@@ -80,6 +80,7 @@ class Round:
         orphaned: The ids of the histories whose alarm has been deleted, and whose log is therefore not needed.
         saved_by_repair: The alarms that an automatic repair ended before anybody was paged.
         settled_until: Set when a sweep has been completed. See ``Holds``.
+        decisions: What all of this follows from. A dry run explains them.
     """
 
     messages: list[OutgoingMessage] = field(default_factory=list)
@@ -90,6 +91,7 @@ class Round:
     orphaned: list[str] = field(default_factory=list)
     saved_by_repair: set[str] = field(default_factory=set)
     settled_until: float | None = None
+    decisions: list[Decision] = field(default_factory=list)
 
 
 class Pager:
@@ -141,7 +143,7 @@ class Pager:
 
         decider = _Decider(self, records, recorder, directory, holds, now)
         if parts := self.tracker.take_followers(now):
-            self._screen(parts, decider, recorder)
+            result.decisions += self._screen(parts, decider, recorder)
         groups = self._complete(self.tracker.take_groups(MAX_GROUPS), records, recorder)
         for alarm_ids, decision in decider.decide_all(groups, result.alarms):
             self._collect(alarm_ids, decision, result)
@@ -150,8 +152,8 @@ class Pager:
             result.settled_until = None if decider.has_failed else self._swept_at - SETTLING_TIME
         return result
 
-    def _screen(self, parts: list[set[str]], decider: _Decider, recorder: Recorder) -> None:
-        """Evaluate followers with their causes. Wake the complete group of those for which there is something to do."""
+    def _screen(self, parts: list[set[str]], decider: _Decider, recorder: Recorder) -> Iterator[Decision]:
+        """Evaluate followers with their causes. Yield each decision that needs nothing, and wake the other groups."""
         entries, holds = decider.read_facts(parts)
         for alarm_ids in parts:
             is_complete = not self._find_missing([alarm_ids], recorder)
@@ -161,6 +163,7 @@ class Pager:
             else:
                 # The timer of the cause is that of the complete group, and stays.
                 self.tracker.replace_timers(self.tracker.list_screenable(alarm_ids), decision.group)
+                yield decision
 
     def _has_marks(self, alarm_ids: set[str], decision: Decision) -> bool:
         return bool(decision.marks) or not self._marks.keys().isdisjoint(alarm_ids)
@@ -231,6 +234,7 @@ class Pager:
         for message in decision.messages:
             self._logged.add(message.entry.history)
             self.tracker.link(message.entry)
+        result.decisions.append(decision)
         result.messages += decision.messages
         result.withdrawn |= decision.withdrawn
         for alarm_id in (self._marks.keys() & alarm_ids) | marks.keys():

@@ -4,6 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from canopsis.core import budget
 from canopsis.core.alarms.alarm import Alarm, Alert, Cause, Mark, SnoozeMark, Step
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.dry_run.configuration import SiteConfiguration
@@ -18,6 +19,7 @@ from canopsis.core.on_call.rota import Rota
 from canopsis.core.references.names import Names
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.errors import InputError
 
 NOW = datetime(2030, 1, 7, 8, 50, tzinfo=UTC).timestamp()
 """Ten minutes before the rota is handed from Ann to Bob."""
@@ -269,3 +271,18 @@ def test_a_service_leaves_the_group_of_a_switch_when_its_host_reports_ok():
 
     assert list_paged(check(component="sw"), check(1, resource="http")) == ["sw"]
     assert list_paged(check(component="sw"), check(1, resource="http"), check(3, state=0)) == ["sw", "web/http"]
+
+
+def test_the_work_of_a_dry_run_includes_its_messages():
+    addresses = [f"m{number}@example.org" for number in range(50)]
+    with budget.limited(200_000):
+        assert len(run({"to": addresses[:1], "repeat": "1m"}, events=[check()], duration=1800).messages) == 30
+    with pytest.raises(InputError, match="too much work"), budget.limited(200_000):
+        run({"to": addresses, "repeat": "1m"}, events=[check()], duration=1800)
+
+
+def test_the_work_for_unrelated_alerts_grows_with_their_number():
+    for count in (20, 200):
+        events = [check(10 * number, component=f"host{number}") for number in range(count)]
+        with budget.limited(4000 * count):
+            assert len(run(CHAT, events=events).messages) == count

@@ -122,7 +122,7 @@ def test_recurrences_in_the_very_distant_future_are_not_expanded():
 
 def test_recurrence_expansion_is_limited_only_inside_a_budget_context():
     hourly_schedule = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=HOURLY")
-    with pytest.raises(InputError, match="too many dates"), budget.limited(1000):
+    with pytest.raises(InputError, match="too much work"), budget.limited(1000):
         list(hourly_schedule.periods(0))
     with budget.limited(1000), budget.unlimited():
         assert len(list(islice(hourly_schedule.periods(0), 1000))) == 1000
