@@ -419,9 +419,14 @@ def inactive_contact_warning(contact: InactiveContact) -> Problem:
         else f"{reference.kind.replace('-', ' ')} {reference.id}"
         for reference in contact.used_by
     )
-    what = f"is not notified, because the user {contact.user} is {contact.state}. This affects: {affected}"
-    command = "enable" if contact.state == "disabled" else "ensure"
-    todo = f"replace the contact there, or restore the user with canopsis user {command}"
+    state, remedy = {
+        "disabled": ("is disabled", "restore the user with canopsis user enable"),
+        "deleted": ("is deleted", "restore the user with canopsis user ensure"),
+        "removed": ("is no longer admitted by the directory", "restore the user in the directory"),
+        "no-role": ("has lost the last role", "give the user a role with canopsis user ensure"),
+    }[contact.state]
+    what = f"is not notified, because the user {contact.user} {state}. This affects: {affected}"
+    todo = f"replace the contact there, or {remedy}"
     return Problem("warning", f"contact {contact.name}", what, todo)
 
 

@@ -1,6 +1,7 @@
 """Roles: a list of rights, and the scope that they apply to."""
 
 import re
+from collections.abc import Collection, Mapping
 from typing import Annotated, Literal, get_args
 
 import msgspec
@@ -85,6 +86,29 @@ class Role(ConfigObject, kw_only=True):
         """Return whether the role grants a right such as ``alarms:act``, directly or through a wildcard."""
         resource, _, verb = right.partition(":")
         return not {right, f"{resource}:*", f"*:{verb}", "*:*"}.isdisjoint(self.rights)
+
+
+def find_alarm_scope(names: Collection[str], custom_roles: Mapping[str, Role]) -> Scope | None:
+    """Return the scope to which these roles limit the alarms that somebody sees, or None if they set no limit."""
+    scopes = [role.scope() for role in map(custom_roles.get, names) if role and role.may("alarms:read")]
+    if not scopes or None in scopes or not set(names).isdisjoint(BUILT_IN_ROLES):
+        return None
+    return Scope((frozenset(entry for scope in scopes if scope for entry in scope.sides[0]),))
+
+
+def describe_void_scopes(names: Collection[str], custom_roles: Mapping[str, Role]) -> list[str]:
+    """Return a warning for each of somebody's roles whose scope limits nothing, because another role has none."""
+    own = [custom_roles[name] for name in names if name in custom_roles]
+    unlimited = [name for name in names if name in ("operator", "admin")]
+    unlimited += [
+        role.id for role in own if role.scope() is None and role.may("alarms:read") and role.may("alarms:act")
+    ]
+    return [
+        f"The scope of the role {role.id} does not limit which alarms they see and act on, "
+        f"because they also have the role {unlimited[0]}. Remove that one."
+        for role in own
+        if unlimited and role.scope() is not None and role.may("alarms:read")
+    ]
 
 
 KIND: ConfigKind[Role] = ConfigKind("role", Role, columns=("rights", "perimeter", "facts"))

@@ -8,7 +8,8 @@ from math import inf
 
 import msgspec
 
-from canopsis.core import safety_check
+from canopsis.core import role, safety_check
+from canopsis.core.entities.scope import Scope
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.messages.fallback_summary import build_summary_alert
 from canopsis.core.notifications.paging.escalation import DELIVERY_TIMEOUT
@@ -18,6 +19,7 @@ from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.store import demo, inactive_contacts, notifications, rules, user_contacts
 from canopsis.store.access import users
+from canopsis.store.attendance import read_usable
 from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Insert, Operation
@@ -43,7 +45,10 @@ def read_upgrade_time(db: Store) -> float:
 
 
 def read_defaults(db: Store) -> PagingDefaults:
-    """Return the administrators' addresses and the time of the upgrade. Cache them no longer than the contacts."""
+    """Return the administrators' addresses, the time of the upgrade and people's scopes.
+
+    Cache them no longer than the contacts and the roles.
+    """
     with store_errors("reading the administrators"):
         is_administrator = {"roles": users.ADMINISTRATOR, "enabled": {"$ne": False}}
         accounts = list(db[users.COLLECTION].find(is_administrator, ["mail"]).sort("_id"))
@@ -54,7 +59,15 @@ def read_defaults(db: Store) -> PagingDefaults:
             addresses.append(f"contact:{person['id']}")
         elif ADDRESS.fullmatch(account.get("mail", "")):
             addresses.append(account["mail"])
-    return PagingDefaults(tuple(addresses), since=read_upgrade_time(db))
+    return PagingDefaults(tuple(addresses), since=read_upgrade_time(db), scopes=_read_scopes(db))
+
+
+def _read_scopes(db: Store) -> dict[str, Scope]:
+    roles = read_usable(db, role.KIND)
+    if not roles:
+        return {}
+    by_user = {user.name: role.find_alarm_scope(user.roles, roles) for user in users.list_people(db)}
+    return {person.id: scope for person in user_contacts.read_contacts(db) if (scope := by_user.get(person.user_name))}
 
 
 def read_directory(db: Store) -> Directory:

@@ -122,7 +122,8 @@ def open_alarm_and_page(call: Call, host: str, *, addresses: Sequence[str], mess
     """Page about a new alarm on a host. Also return the name of that alarm's service. Raises RequestError."""
     check_id = call.backend.new_id()
     service = f"page {check_id[-8:]}"
-    accepted = _predict(call, alarm_id(id_of(host, service), check_id), addresses=addresses, owners=())
+    entity_id = id_of(host, service)
+    accepted = _predict(call, alarm_id(entity_id, check_id), entity_id=entity_id, addresses=addresses, owners=())
     common = _common_fields(call, host, service) | {"output": message}
     check = {"event_type": "check", "event_id": check_id, "state": STATES.index("critical")}
     page = {"event_type": "page", "event_id": accepted.event_id, "recipients": " ".join(addresses)}
@@ -182,8 +183,9 @@ def page_about(
     call: Call, alarm: Alarm, *, addresses: Sequence[str], message: str, action: str = "page"
 ) -> AcceptedPage:
     """Queue a page about an open alarm. Raises RequestError."""
-    accepted = _predict(call, alarm.id, addresses=addresses, owners=owners_of(snapshot_alert(alarm)))
-    recipients = addresses or directory(call).fallback_addresses(call.now)[:MAX_ADDRESSES]
+    owners = owners_of(snapshot_alert(alarm))
+    accepted = _predict(call, alarm.id, entity_id=alarm.entity_id, addresses=addresses, owners=owners)
+    recipients = addresses or directory(call).fallback_addresses(call.now, [alarm.entity_id], owners)[:MAX_ADDRESSES]
     fields: dict[str, Any] = {"message": message, "recipients": " ".join(recipients)}
     if action == "page":
         fields |= _limit_changes(call, related_entities(snapshot_alert(alarm)))
@@ -198,11 +200,14 @@ def _limit_changes(call: Call, entity_ids: Sequence[str]) -> dict[str, list[str]
     return {} if scope is None else {CHANGE_SCOPE: [entity_id for entity_id in entity_ids if scope.holds(entity_id)]}
 
 
-def _predict(call: Call, paged_alarm_id: str, *, addresses: Sequence[str], owners: Collection[str]) -> AcceptedPage:
+def _predict(
+    call: Call, paged_alarm_id: str, *, entity_id: str, addresses: Sequence[str], owners: Collection[str]
+) -> AcceptedPage:
     """Return who gets a page to these addresses now. Raises RequestError (409) if nobody would."""
     site = directory(call).with_ladders
     audience = site.audience(addresses, owners, call.now)
-    fallback = {} if audience.counting else site.audience(site.fallback_addresses(call.now), (), call.now).destinations
+    last_resort = () if audience.counting else site.fallback_addresses(call.now, [entity_id], owners)
+    fallback = site.audience(last_resort, (), call.now).destinations
     destinations = audience.destinations | fallback
     if not destinations:
         reason = "; ".join(obstacle.text for obstacle in audience.missing) or "there is no further escalation step"

@@ -7,7 +7,7 @@ component whose name starts with web, with all its resources. ``db1/backup*`` ma
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
@@ -54,6 +54,14 @@ class Scope:
         return all(
             _compile_patterns(patterns).found_in(entity_id) or any(member.holds(entity_id) for member in members)
             for patterns, members in zip(self.patterns, self.members, strict=True)
+        )
+
+    def holds_alarm(self, entity_id: str, owners: Collection[str]) -> bool:
+        """Return whether an alarm is surely in the scope, if only its ``owners``, such as ``team:dba``, are known."""
+        return all(
+            _compile_patterns(_patterns(side)).found_in(entity_id)
+            or any(selection.follows_from(owners) for selection in _selections(side))
+            for side in self.sides
         )
 
     def resolved(self, find: Callable[[Selection], Members]) -> Scope:

@@ -1,6 +1,6 @@
 """Selects entities by their attributes, as in ``team:network infos.site:paris``."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
@@ -68,6 +68,10 @@ class Selection:
     terms: frozenset[Term]
     members: Members = Members()
     text: str = ""
+
+    def follows_from(self, facts: Collection[str]) -> bool:
+        """Return whether every entity with these facts, written as ``team:dba``, is selected."""
+        return all(any(f"{term.field}:{value}" in facts for value in term.values) for term in self.terms)
 
     def covers(self, other: Selection) -> bool:
         """Return whether this selection always includes the other one, whatever attributes the entities have."""

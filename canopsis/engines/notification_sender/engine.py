@@ -6,7 +6,7 @@ receiver. A thread delivers from one lane for a few seconds (a "turn"); the peri
 
 import time
 
-from canopsis.core import slack
+from canopsis.core import role, slack
 from canopsis.core.notifications import notification_settings
 from canopsis.core.notifications.recipients import directory, receiver
 from canopsis.core.notifications.rule import KIND
@@ -35,7 +35,7 @@ class NotificationSender(Engine):
         self._threads = DeliveryPool(options.threads, options.mail_threads)
         self._subscribers = SubscriberMailer(self.failed_items, self._threads.is_sending_mail)
         self._rules = LiveRules(KIND)
-        self._directory = LiveDeclared((*directory.KINDS, slack.KIND))
+        self._directory = LiveDeclared((*directory.KINDS, slack.KIND, role.KIND))
         self._slack_editor: ThreadEditor | None = None
         self._changes = ChangeLookup()
         self._resolving = ResolvingAlarms()

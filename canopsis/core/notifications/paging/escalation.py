@@ -173,7 +173,7 @@ class Escalation:
         own = dict(self.responsible)
         pages = (cover.page.entry for covers in self._covers.values() for each in covers.values() for cover in each)
         at = self._find_shift_time(min((page.at for page in pages if page.occasion == "fallback"), default=self._now))
-        for addresses in self.directory.fallback_tiers(at):
+        for addresses in self.directory.fallback_tiers(at, self._list_entities(problems), self.owners):
             audience = self._resolve(addresses, at)
             if addresses == self.directory.fallback:
                 # A gap in some other team's rota is not why this alarm reached nobody.
@@ -191,6 +191,12 @@ class Escalation:
         if self.goal is not Goal.REPORT and self._hours_end is None:
             self._retry_failed([problem for problem in problems if self.find_reach(problem) is not Reach.REACHED])
 
+    def _list_entities(self, problems: Sequence[Problem]) -> set[str]:
+        """Return the entities of some problems, if a person's scope can depend on them."""
+        if not self.directory.defaults.scopes:
+            return set()
+        return {alarm.entity_id for problem in problems for alarm in problem.member.alarms}
+
     def _has_paged_as_fallback(self, name: str, problems: Sequence[Problem]) -> bool:
         pages = [cover.page for cover in self._list_covers([name])]
         pages += self._list_pages_about_subject(name, problems)
@@ -199,7 +205,8 @@ class Escalation:
     def remind_fallback(self, problems: Sequence[Problem]) -> None:
         """Follow up with those of the fallback who know of problems that only another rule has brought to anybody."""
         if self.goal is Goal.RESPONSE:
-            audience = self._resolve(self.directory.fallback_addresses(self._now), self._now)
+            addresses = self.directory.fallback_addresses(self._now, self._list_entities(problems), self.owners)
+            audience = self._resolve(addresses, self._now)
             for name, destination in audience.destinations.items():
                 if known := [problem for problem in problems if name in self._covers[problem]]:
                     self._page(destination, audience, known, step=0, first_occasion="fallback")

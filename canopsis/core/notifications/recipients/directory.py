@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from canopsis.core.entities.scope import Scope
 from canopsis.core.notifications import notification_settings
 from canopsis.core.notifications.recipients import receiver
 from canopsis.core.notifications.verdicts import Verdict
@@ -61,10 +62,12 @@ class PagingDefaults(NamedTuple):
     Attributes:
         administrators: The contact, or else the mail address, of each enabled administrator.
         since: When an upgrade introduced these defaults. Earlier problems do not get them, so that it floods nobody.
+        scopes: By contact id, the scope of each person who may see only some alarms.
     """
 
     administrators: Sequence[str] = ()
     since: float = -inf
+    scopes: Mapping[str, Scope] = {}
 
 
 NEW_SITE_DEFAULTS = PagingDefaults()
@@ -260,15 +263,18 @@ class Directory:
         self._audiences[key] = now, audience
         return audience
 
-    def fallback_tiers(self, now: float) -> list[Sequence[str]]:
+    def fallback_tiers(
+        self, now: float, entity_ids: Collection[str] = (), owners: Collection[str] = ()
+    ) -> list[Sequence[str]]:
         """Return the addresses of last resort, in tiers. A tier is notified only if those before it reach nobody.
 
-        Unless the site names somebody, they are whoever is on call in any rota, and then the administrators.
+        Unless the site names somebody, they are whoever is on call and may see the alarms of these entities, and then
+        the administrators. Without ``entity_ids``, the message can be about any alarm.
         """
         tiers = [self.fallback] if self.fallback else []
         if not self.applies_defaults or self.audience(self.fallback, (), now).destinations:
             return tiers
-        for addresses in (self._rota_addresses, self.defaults.administrators):
+        for addresses in (self._list_on_call(now, entity_ids, owners), self.defaults.administrators):
             audience = self.audience(addresses, (), now)
             # The made-up people of the demo have only the log.
             is_only_logged = bool(audience.logs) and audience.logs.issuperset(audience.responsible)
@@ -276,9 +282,29 @@ class Directory:
                 tiers.append(addresses)
         return tiers
 
-    def fallback_addresses(self, now: float) -> Sequence[str]:
+    def fallback_addresses(
+        self, now: float, entity_ids: Collection[str] = (), owners: Collection[str] = ()
+    ) -> Sequence[str]:
         """Return the first tier of the fallback that has somebody now."""
-        return next((tier for tier in self.fallback_tiers(now) if self.audience(tier, (), now).destinations), ())
+        tiers = self.fallback_tiers(now, entity_ids, owners)
+        return next((tier for tier in tiers if self.audience(tier, (), now).destinations), ())
+
+    def _list_on_call(self, now: float, entity_ids: Collection[str], owners: Collection[str]) -> Sequence[str]:
+        if not self.defaults.scopes:
+            return self._rota_addresses
+
+        def may_see(contact_id: str) -> bool:
+            scope = self.defaults.scopes.get(contact_id)
+            return scope is None or (bool(entity_ids) and all(scope.holds_alarm(key, owners) for key in entity_ids))
+
+        addresses = []
+        for rota_id in sorted(self.rotas):
+            shift = self._shift(rota_id, now)
+            if shift.contacts and may_see(shift.contacts[0]):
+                addresses.append(
+                    f"rota:{rota_id}" if all(map(may_see, shift.shadows)) else f"contact:{shift.contacts[0]}"
+                )
+        return addresses
 
     @cached_property
     def _rota_addresses(self) -> Sequence[str]:
@@ -385,14 +411,15 @@ class Directory:
     def _owner_addresses(self, text: str, owners: Collection[str]) -> list[str]:
         """Resolve an address such as ``alarm:team`` to the contact or team that this field of the alarm names.
 
-        If both have that id, the contact wins, unless the address has a suffix such as ``/2`` (second on call).
+        If both have that id, the team's rota is paged too. A suffix such as ``/2`` applies only to the team.
         """
         role, slash, suffix = text.removeprefix("alarm:").partition("/")
         addresses = []
         for name in (owner.removeprefix(f"{role}:") for owner in sorted(owners) if owner.startswith(f"{role}:")):
-            if name in self.contacts and not suffix:
+            is_contact = name in self.contacts and not suffix
+            if is_contact:
                 addresses.append(f"contact:{name}")
-            elif name in self.teams:
+            if name in self.teams and (not is_contact or (role == "team" and self.teams[name].rota)):
                 addresses.append(f"team:{name}{slash}{suffix}")
         return addresses
 

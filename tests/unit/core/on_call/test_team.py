@@ -37,7 +37,7 @@ DIRECTORY = Directory(
         ("alarm:team", "web", "ann bob"),
         ("alarm:team/2", "web", ""),
         ("alarm:team/manager", "web", ""),
-        ("alarm:team", "db", "db"),
+        ("alarm:team", "db", "db ann"),
         ("alarm:team/1", "db", "ann"),
         ("alarm:team/2", "unknown", ""),
         ("team:unknown", "net", ""),

@@ -138,7 +138,8 @@ def deliver_late_notes(updater: Updater, entries: Sequence[LogEntry]) -> Iterato
             continue
         audience = directory.audience(request.to, happening.owners, now)
         if not audience.destinations:
-            audience = directory.audience(directory.fallback_addresses(now), (), now)
+            fallback = directory.fallback_addresses(now, [updater.member.alarm.entity_id], happening.owners)
+            audience = directory.audience(fallback, (), now)
         for destination in audience.destinations.values():
             subscriber = subscribe(updater, destination, Claim(claim_name(happening)))
             yield from send_update(

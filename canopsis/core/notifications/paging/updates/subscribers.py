@@ -95,7 +95,8 @@ def _find_on_call(
                 on_call.setdefault(name, (destination, {}))[1][claim.rule] = claim
     for _, thread in updater.group.log.threads_about(updater.history.id):
         if thread[0].occasion == "fallback" and thread[0].via_rota and thread[0].claims:
-            fallback = updater.directory.audience(updater.directory.fallback_addresses(at), (), at)
+            entity_id, owners = updater.member.alarm.entity_id, thread[0].claims[0].owners
+            fallback = updater.directory.audience(updater.directory.fallback_addresses(at, [entity_id], owners), (), at)
             for name, destination in fallback.destinations.items():
                 on_call.setdefault(name, (destination, {claim.rule: claim for claim in thread[0].claims}))
     return on_call

@@ -1,10 +1,16 @@
 """How addresses lead to people's phones and browsers."""
 
+from datetime import UTC, datetime
+
 import pytest
 
-from canopsis.core.notifications.recipients.directory import MAX_CACHED_AUDIENCES, Directory
+from canopsis.core.notifications.recipients.directory import MAX_CACHED_AUDIENCES, Directory, PagingDefaults
 from canopsis.core.notifications.recipients.receiver import Receiver, find_receiver
 from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.team import Team
+from canopsis.core.role import Role
+from canopsis.core.rules.rule import parse
 
 ANN, BOB, DESK = "+33600000001", "+33600000002", "+33600000003"
 CONTACTS = {
@@ -62,4 +68,30 @@ def test_a_teams_receiver_gets_four_messages_a_minute_unless_it_sets_its_own_lim
 @pytest.mark.parametrize("notifier", ["pagerduty", "jsm", "pushover"])
 def test_a_pager_without_digests_gets_a_hundred_pages_within_a_minute_unless_it_sets_its_own_limit(notifier):
     assert Receiver(id="pager", notifier=notifier).rate_limit >= 100
-    assert Receiver(id="pager", notifier=notifier, per_minute=5).rate_limit == 5
+    assert Receiver(id="pager", notifier=notifier, per_minute=10).rate_limit == 10
+
+
+def rota_of(name):
+    return Rota(id=name, members=[name], start=datetime(1970, 1, 1, tzinfo=UTC))
+
+
+@pytest.mark.parametrize(("entity_id", "on_call"), [("component:db1", ["ann", "bob"]), ("component:web1", ["bob"])])
+def test_the_default_fallback_leaves_out_people_whose_scope_excludes_the_alarm(entity_id, on_call):
+    defaults = PagingDefaults(scopes={"ann": Role(id="db", rights=["alarms:read"], perimeter=["db*"]).scope()})
+    contacts = {name: Contact(id=name, to=[f"{name}@example.org"]) for name in ("ann", "bob")}
+    directory = Directory((), contacts, {name: rota_of(name) for name in contacts}, defaults=defaults)
+    assert directory.fallback_addresses(0, [entity_id]) == [f"rota:{name}" for name in on_call]
+
+
+def test_a_contact_with_the_id_of_a_team_does_not_replace_its_rota():
+    contacts = {name: Contact(id=name, to=[f"{name}@example.org"]) for name in ("ann", "db")}
+    directory = Directory((), contacts, {"ann": rota_of("ann")}, teams={"db": Team(id="db", rota=["ann"])})
+    assert directory.audience(["alarm:team"], ["team:db"], 0).destinations.keys() == {
+        "ann@example.org",
+        "db@example.org",
+    }
+
+
+def test_a_name_cannot_bring_line_breaks_or_escape_sequences_into_messages():
+    person = parse(Contact, {"id": "ann", "name": "Ann\nBcc:\x1b[2J", "to": ["ann@example.org"]})
+    assert Directory((), {"ann": person}, {}).audience(["contact:ann"], (), 0).people == ["Ann Bcc: [2J"]
