@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from canopsis.core.on_call import absences, contact
 from canopsis.core.on_call.absences import Attendance
-from canopsis.core.on_call.inactive import InactiveContact
+from canopsis.core.on_call.inactive import InactiveContact, UserState
 from canopsis.core.rules.rule import ConfigKind, ConfigObject, parse
 from canopsis.errors import InvalidRule
 from canopsis.store.collection_names import DELETED_USER, RULES, TOOL, USERS
@@ -36,21 +36,25 @@ def read_attendance(db: Store) -> Attendance:
 
 
 def find_inactive(db: Store) -> list[InactiveContact]:
-    """Return the contacts whose user is disabled or deleted, sorted by id. Raises StoreError."""
+    """Return the contacts whose user is deleted or has no access, sorted by id. Raises StoreError."""
     with store_errors("reading contacts"):
-        disabled = db[USERS].distinct("_id", {"enabled": False, "source": {"$ne": TOOL}})
+        without_access = {"$or": [{"enabled": False}, {"lost_access": {"$gt": ""}}], "source": {"$ne": TOOL}}
+        disabled: dict[str, UserState] = {
+            user["_id"]: user["lost_access"] if user.get("enabled", True) else "disabled"
+            for user in db[USERS].find(without_access, ["enabled", "lost_access"])
+        }
         marked = {"kind": contact.KIND.name, DELETED_USER: {"$gt": ""}}
         deleted_user_of = {stored["id"]: stored[DELETED_USER] for stored in db[RULES].find(marked)}
         if not disabled and not deleted_user_of:
             return []
         recreated = db[USERS].distinct("_id", {"_id": {"$in": list(deleted_user_of.values())}})
-        linked = db[RULES].distinct("id", {"kind": contact.KIND.name, "rule.user": {"$in": disabled}})
+        linked = db[RULES].distinct("id", {"kind": contact.KIND.name, "rule.user": {"$in": list(disabled)}})
 
     inactive = []
     for _, person in sorted(read_usable(db, contact.KIND, {*linked, *disabled, *deleted_user_of}).items()):
         user, name = person.user_name, person.name or person.id
         if user in disabled:
-            inactive.append(InactiveContact(person.id, name, user, "disabled"))
+            inactive.append(InactiveContact(person.id, name, user, disabled[user]))
         elif user not in recreated and deleted_user_of.get(person.id) == user:
             inactive.append(InactiveContact(person.id, name, user, "deleted"))
     return inactive

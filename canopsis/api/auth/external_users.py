@@ -80,15 +80,22 @@ class Accounts:
         return user
 
     def review(self, source: str, look_up: Callable[[User], Person | None]) -> None:
-        """Confirm or suspend each user who has a key or a session. Raises StoreError, and what ``look_up`` raises."""
-        for user in self._ask(users.find_with_access, source):
+        """Confirm or suspend each user who has access or is paged. Raises StoreError, and what ``look_up`` raises."""
+        reviewed, missing = self._ask(users.find_with_access, source), []
+        for user in reviewed:
             person = look_up(user)
             if person is not None and self._settings.roles_of(person.groups):
                 # The account keeps its name, whatever the person is called by now.
                 self.of(replace(person, name=user.name))
-            elif user.keys_until != 0:
+            else:
+                missing.append(user)
+        # If most people vanish at once, a filter or a group is wrong, and they must still be paged.
+        leaving = [user for user in missing if not user.lost_access]
+        stops_pages = len(leaving) <= max(1, len(reviewed) - len(missing))
+        for user in missing:
+            if user.keys_until != 0 or (stops_pages and not user.lost_access):
                 _LOG.warning("%s no longer admits %s, whose keys and sessions end", source, user.name)
-                self._ask(users.suspend, user.name)
+                self._ask(users.suspend, user.name, stops_pages=stops_pages)
 
 
 class LoginServerLimiter:

@@ -1,4 +1,4 @@
-"""Asks the login servers regularly whether they still admit the users who have a key or a session."""
+"""Asks the login servers regularly whether they still admit the users who have access, or are paged."""
 
 import logging
 import time

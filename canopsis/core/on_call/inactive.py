@@ -8,7 +8,7 @@ from msgspec import Meta
 
 from canopsis.core.references.documents import find_references, pages_alarm_field
 
-UserState = Literal["disabled", "deleted"]
+UserState = Literal["disabled", "deleted", "removed", "no-role"]
 
 
 class Dependent(msgspec.Struct, frozen=True):
@@ -19,7 +19,7 @@ class Dependent(msgspec.Struct, frozen=True):
 
 
 class InactiveContact(msgspec.Struct, frozen=True):
-    """A contact that is not notified, because its user is disabled or deleted."""
+    """A contact that is not notified, because its user is disabled, deleted, gone from LDAP or has lost all roles."""
 
     id: str
     name: str

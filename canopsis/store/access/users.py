@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from typing import Literal
 
 import msgspec
 from pymongo import ASCENDING, IndexModel, ReturnDocument
@@ -96,6 +97,8 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
         subject: The user's stable id at that provider, where a name can be reassigned.
         moved_from: For a tool account that a migration made from a person's key, that person.
         sends_only: For a tool account, whether its roles give it only the rights to send. A further role ends this.
+        lost_access: Why a person is no longer paged, although their login is enabled: their directory has removed
+            them, or their last role was taken away. Somebody who never had a role is paged.
         keys_until: For a user of an external provider, the Unix time when their keys stop working, unless the provider
             confirms the user again.
         provided_name, provided_mail: What the provider sent last. A value that is set here lasts until that changes.
@@ -114,6 +117,7 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
     mail: str = ""
     moved_from: str = ""
     sends_only: bool = False
+    lost_access: Literal["", "removed", "no-role"] = ""
     keys_until: float | None = None
     provided_name: str = ""
     provided_mail: str = ""
@@ -220,8 +224,8 @@ def change(
             return None
         old = read(document) if document else None
         new = wanted(old)
-        if old is not None and old.sends_only and new is not None and not set(new.roles) <= set(old.roles):
-            new = msgspec.structs.replace(new, sends_only=False)
+        if old is not None and new is not None:
+            new = follow_roles(old, new)
         loses_admin = old is not None and old.administers and not (new and new.administers)
         if loses_admin:
             _require_other_admin(db, name, session)
@@ -254,9 +258,19 @@ def change(
     return done
 
 
-def _paging_facts(user: User) -> tuple[bool, str | None]:
-    """Return what paging depends on: whether the user is enabled, and an administrator's mail address."""
-    return user.enabled, user.mail if user.administers else None
+def follow_roles(old: User, new: User) -> User:
+    """Update the fields that depend on how a user's roles have changed."""
+    if not set(new.roles) <= set(old.roles):
+        lost_access = "" if new.lost_access == "no-role" else new.lost_access
+        return msgspec.structs.replace(new, sends_only=False, lost_access=lost_access)
+    if old.roles and not new.roles and not new.lost_access:
+        return msgspec.structs.replace(new, lost_access="no-role")
+    return new
+
+
+def _paging_facts(user: User) -> tuple[object, ...]:
+    """Return what paging depends on. The roles decide who is in the default fallback, and for which alarms."""
+    return user.enabled, user.lost_access, user.roles, user.mail if user.administers else None
 
 
 def _record_revocations(db: Store, stored: Document | None, new: User | None, session: ClientSession) -> None:
@@ -361,8 +375,8 @@ def admit(db: Store, user: User) -> User | None:
         facts = _provided_facts(user, read(before) if before else None)
         kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts | theirs}
         stored = before if before and all(before.get(name) == value for name, value in facts.items()) else None
-        if before is None:
-            # A new login makes the contact of a deleted one with the same name active again.
+        if before is None or before.get("lost_access"):
+            # Their contact may become active again, also that of a deleted login with the same name.
             shift_record.close_now(db)
         # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
         for _ in range(0 if stored else 2):
@@ -384,6 +398,7 @@ def _provided_facts(provided: User, stored: User | None) -> Document:
     facts: Document = {
         "roles": provided.roles,
         "keys_until": provided.keys_until,
+        "lost_access": "",
         "provided_name": provided.full_name,
         "provided_mail": provided.mail,
         "unverified_mail": provided.unverified_mail,
@@ -401,19 +416,17 @@ def key_deadline(now: float) -> float:
 
 
 def find_with_access(db: Store, source: str) -> list[User]:
-    """Return the enabled users of a login provider who have a key or a session. Raises StoreError."""
+    """Return the enabled users of a login provider who have a key, a session or a contact. Raises StoreError."""
     with store_errors("reading users"):
-        logged_in = db[sessions.COLLECTION].distinct("user")
-        has_access: list[Document] = [{"authkeys.0": {"$exists": True}}, {"_id": {"$in": logged_in}}]
+        names = [*db[sessions.COLLECTION].distinct("user"), *(one.user_name for one in user_contacts.read_contacts(db))]
+        has_access: list[Document] = [{"authkeys.0": {"$exists": True}}, {"_id": {"$in": names}}]
         return list(map(read, db[COLLECTION].find({"source": source, "enabled": True, "$or": has_access})))
 
 
-def suspend(db: Store, name: str) -> None:
+def suspend(db: Store, name: str, *, stops_pages: bool) -> None:
     """End the sessions of an external user, and stop their keys until the provider confirms them. Raises StoreError."""
-    with store_errors("writing users"):
-        db[COLLECTION].update_one(
-            {"_id": name, "keys_until": {"$ne": 0}}, {"$set": {"keys_until": 0}, "$inc": {"rev": 1}}
-        )
+    fields: Document = {"keys_until": 0} | ({"lost_access": "removed"} if stops_pages else {})
+    change(db, name, lambda user: user and msgspec.structs.replace(user, **fields))
     sessions.end(db, name)
 
 

@@ -21,10 +21,12 @@ export function InactiveContacts() {
 /** @param {any} contact */
 function warning(contact) {
   const { name, user, state, used_by } = /** @type {InactiveContact} */ (contact);
-  const cause =
-    state === "deleted"
-      ? t("{name} is not notified: the user {user} is deleted.", { name, user })
-      : t("{name} is not notified: the user {user} is disabled.", { name, user });
+  const cause = {
+    deleted: t("{name} is not notified: the user {user} is deleted.", { name, user }),
+    disabled: t("{name} is not notified: the user {user} is disabled.", { name, user }),
+    removed: t("{name} is not notified: the directory no longer admits the user {user}.", { name, user }),
+    "no-role": t("{name} is not notified: the user {user} has lost the last role.", { name, user }),
+  }[state];
   const links = used_by.map(
     ({ kind, id }, index) =>
       html`${index ? ", " : " "}<a href=${link({ screen: ITEM_KINDS[kind].screen, item: id })} onClick=${follow}>${ITEM_KINDS[kind].text(labelOf(kind, id))}</a>`,

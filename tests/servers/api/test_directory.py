@@ -18,7 +18,9 @@ from canopsis.api.auth.providers.ldap_connection import Directory
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.login_settings import LdapSettings
 from canopsis.api.settings import WebSettings
+from canopsis.core.on_call.contact import Contact
 from canopsis.errors import LoginServerError, RequestError
+from canopsis.store import inactive_contacts, rules
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey
 from tests.servers.api.slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, group, person
@@ -190,3 +192,13 @@ def test_a_wrong_base_suspends_nobody(lee):
 
 def test_the_keys_of_an_external_user_stop_a_month_after_the_last_confirmation(lee):
     assert [lee.has_working_key(days_later) for days_later in (29, 32)] == [True, False]
+
+
+def test_somebody_who_left_the_directory_is_not_paged_until_they_are_back(lee, db):
+    rules.RuleStore("contact").put(db, Contact(id="lee", to=["lee@example.org"]), "admin", None)
+    lee.slapd.delete(group("leavers"))
+    lee.provider.review_users()
+    assert list(inactive_contacts.find_ids(db)) == ["lee"]
+    lee.slapd.add_group("leavers", person("lee"), SEARCHER)
+    lee.provider.review_users()
+    assert not inactive_contacts.find_ids(db)
