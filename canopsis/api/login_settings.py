@@ -1,5 +1,6 @@
 """The settings of external login methods: one ``[auth:NAME]`` section of ``etc/webserver.conf`` each."""
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Annotated, Literal
 
@@ -9,6 +10,13 @@ from canopsis.base.settings import CaFile, setting
 
 NAME_PLACEHOLDER = "{name}"
 """The placeholder in ``user_dn`` for the user name typed at login."""
+
+_PUBLIC_ISSUER = re.compile(
+    r"https://(accounts\.google\.com|gitlab\.com|appleid\.apple\.com"
+    r"|login\.microsoftonline\.com/(common|organizations|consumers|9188040d-6c67-4c5b-b112-36a304b66dad))(/|$)",
+    re.IGNORECASE,
+)
+"""The issuers at which anybody can open an account, so that ``default_role`` would admit the whole world."""
 
 
 class LoginSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -76,6 +84,14 @@ class OidcSettings(ServerSettings, frozen=True, kw_only=True):
     groups: Annotated[str, setting("The claim with the groups; may be nested, such as realm_access.roles.")] = "groups"
     full_name: Annotated[str, setting("The claim with the full name.")] = "name"
     mail: Annotated[str, setting("The claim with the mail address.")] = "email"
+
+    def roles_of(self, groups: Iterable[str]) -> list[str]:
+        settings = msgspec.structs.replace(self, default_role="") if self.is_open_to_everybody else self
+        return LoginSettings.roles_of(settings, groups)
+
+    @property
+    def is_open_to_everybody(self) -> bool:
+        return _PUBLIC_ISSUER.match(self.issuer) is not None
 
 
 class HeaderSettings(LoginSettings, frozen=True, kw_only=True):

@@ -13,12 +13,14 @@ from canopsis.api.auth.providers.authkey import digest
 from canopsis.cli.accounts import Accounts, report_change, run_account_command
 from canopsis.cli.common import command, parser, print_line, print_progress, read_secret, show_json, table
 from canopsis.cli.key import make_key, revoke_key
+from canopsis.core import role
 from canopsis.core.health import inactive_contact_warning
 from canopsis.errors import InputError
 from canopsis.store import inactive_contacts, people
 from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import facts_of
 from canopsis.store.access.users import DEFAULT_KEY_NAME, MAX_USER_NAME_LENGTH, NAME, NAMES, AuthKey, User
+from canopsis.store.attendance import read_usable
 from canopsis.store.mongo.operations import Document
 
 EXAMPLES = """
@@ -131,6 +133,8 @@ def _ensure(site: Accounts, args: argparse.Namespace) -> None:
     report_change(args, user.name, changed=site.change(user.name, lambda _old: user))
     if not user.roles:
         print_progress(f"warning: {user.name} has no roles, and so no rights. Add one, such as --role reader.")
+    for warning in role.describe_void_scopes(user.roles, read_usable(site.db, role.KIND)):
+        print_progress(f"warning: {warning}")
 
 
 def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key: str | None, key_name: str) -> User:

@@ -31,7 +31,15 @@ def _keep_scoped(_call: Call, sent: Mapping[str, Any], stored: Document | None) 
     return sent
 
 
-ROLES = replace(crud_of(KIND), reading="admin", allow=_allow, fill=_keep_scoped, requires_id=True)
+def _warn_of_wider_scope(sent: Role, stored: Document | None) -> list[str]:
+    if stored is not None and not SCOPE_FIELDS.isdisjoint(stored) and sent.scope() is None:
+        return ["perimeter and facts: without both, the role covers every host. To cover none, write perimeter: []"]
+    return []
+
+
+ROLES = replace(
+    crud_of(KIND), reading="admin", allow=_allow, fill=_keep_scoped, warnings=_warn_of_wider_scope, requires_id=True
+)
 ROLES.declare(resource)
 
 

@@ -77,7 +77,7 @@ class ShownUser(msgspec.Struct, kw_only=True):
     last_login: datetime | None
     rev: int
     warnings: Annotated[
-        list[str], msgspec.Meta(description="Names the tools and duties that rely on a disabled login.")
+        list[str], msgspec.Meta(description="The tools and duties that rely on a disabled login, and void scopes.")
     ]
 
 
@@ -127,13 +127,16 @@ def _describe_loss(call: Call, account: Document) -> list[str]:
 
 
 def _add_warnings(call: Call, account: Document) -> Document:
-    return account | {"warnings": [] if account["enabled"] else _describe_loss(call, account)}
+    if not account["enabled"]:
+        return account | {"warnings": _describe_loss(call, account)}
+    return account | {"warnings": call.site.roles.describe_void_scopes(account["roles"])}
 
 
 def _build_draft(call: Call, login: str, account: UserAccount | None) -> ConfigDraft:
     stored = call.ask(users.get, login)
-    was_enabled, is_enabled = stored is not None and stored.enabled, account is not None and account.enabled
-    return ConfigDraft(logins={} if was_enabled == is_enabled else {login: is_enabled})
+    after = users.follow_roles(stored or User(name=login), _updated_user(account, stored)) if account else None
+    was_paged, is_paged = (user is not None and user.enabled and not user.lost_access for user in (stored, after))
+    return ConfigDraft(logins={} if was_paged == is_paged else {login: is_paged})
 
 
 USERS = Crud(

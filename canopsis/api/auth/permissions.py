@@ -13,7 +13,16 @@ from canopsis.api.backend.cache import OUTAGE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, read
-from canopsis.core.role import BUILT_IN_ROLES, KIND, SEND_ONLY, SEND_ONLY_RIGHTS, BuiltInRole, Role
+from canopsis.core.role import (
+    BUILT_IN_ROLES,
+    KIND,
+    RESERVED_ROLES,
+    SEND_ONLY,
+    SEND_ONLY_RIGHTS,
+    BuiltInRole,
+    Role,
+    describe_void_scopes,
+)
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
@@ -73,6 +82,11 @@ class Roles:
         """Return each right of the caller with its scope, which is None for all entities. Raises StoreError."""
         scopes = {right: self._unresolved_scope(identity, right) for right in sorted(self.lowest)}
         return {right: scope for right, scope in scopes.items() if scope != NOTHING}
+
+    def describe_void_scopes(self, names: Sequence[str]) -> list[str]:
+        """Return a warning for each of these roles whose scope limits nothing. Raises StoreError."""
+        custom = (self._find_custom_role(name) for name in names if name not in RESERVED_ROLES)
+        return describe_void_scopes(names, {role.id: role for role in custom if role})
 
     def require_rights_of_user(self, identity: Identity | None, other: Identity) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``other``. Raises StoreError."""

@@ -71,6 +71,8 @@ def show_person(call: Call, record: PersonRecord) -> ShownPerson:
         shown.duties = call.ask(people.find_duties, contact_ids, call.now)
     if account is not None and not account["enabled"]:
         shown.warnings += accounts.describe_cut_off(account)
+    elif account is not None:
+        shown.warnings += call.site.roles.describe_void_scopes(account["roles"])
     if is_inactive:
         shown.warnings += describe_duties(record.label, shown.duties)
     return shown

@@ -37,6 +37,7 @@ export function PersonDetails({ id, done }) {
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${person ? nameOf(person) : id}</h2></header>
     ${error && html`<p class="error">${error}</p>`}
+    ${person?.login?.enabled && person.warnings.map((/** @type {string} */ warning) => html`<p class="error" lang="en">${warning}</p>`)}
     ${person && html`<${Actions} person=${person} changed=${changed} /><${Facts} person=${person} />`}
   </aside>`;
 }

@@ -64,6 +64,7 @@ def trail(monkeypatch):
 
     monkeypatch.setattr(audit, "add", lambda _db, entry: kept.append(entry))
     monkeypatch.setattr(audit, "conclude", conclude)
+    monkeypatch.setattr("canopsis.cli.user.read_usable", lambda _db, _kind: {})
     return kept
 
 

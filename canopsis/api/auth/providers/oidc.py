@@ -124,6 +124,9 @@ class OpenIdConnect(RedirectLogin):
         if not name:
             missing = f"neither {self._settings.name} nor a verified e-mail address"
             raise access_denied(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")
+        if self._settings.is_open_to_everybody and not self._settings.roles_of(groups):
+            why = "anybody can have an account at this issuer, so default_role does not apply"
+            raise access_denied(person, f"{why}; name your domain or your people in roles of [auth:oidc]")
         if self._settings.roles and not groups and _groups_were_omitted(claims, self._settings.groups):
             # Without the groups, an administrator would silently get default_role.
             raise access_denied(person, f"it is in more groups than the issuer sends: {_FEWER_GROUPS}")
