@@ -18,22 +18,22 @@ from canopsis.core.reports.report import (
     build_workloads,
     group_acknowledgements,
 )
-from canopsis.core.reports.report_settings import DEFAULT, DEFAULT_SETTINGS, ReportSettings
+from canopsis.core.reports.report_settings import DEFAULT, ReportSettings, default_settings
 from canopsis.core.reports.subjects import ON_CALL, Subject
 from canopsis.core.reports.sums import Sums
 from canopsis.core.reports.trends import find_trends
 from canopsis.core.rules.rule import ConfigKind, ConfigObject, parse
 from canopsis.core.schedules.periods import CalendarPeriod, midnight
 from canopsis.errors import InputError
-from canopsis.store import disk_reserve, display_names, rules, shift_record
+from canopsis.store import disk_reserve, display_names, entities, rules, shift_record, site_zone
 from canopsis.store.business_services import figures, history
-from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.references import read_names
 from canopsis.store.reports import progress, retention, sums
 
 
 def settings(db: Store) -> ReportSettings:
-    return _read_rules(db, report_settings.KIND).get(DEFAULT, DEFAULT_SETTINGS)
+    return _read_rules(db, report_settings.KIND).get(DEFAULT) or default_settings(site_zone.read(db).name)
 
 
 def _read_rules[D: ConfigObject](db: Store, kind: ConfigKind[D]) -> dict[str, D]:
@@ -48,6 +48,17 @@ def list_subjects(db: Store) -> list[Subject]:
     for kind, name in map(Subject.of_key, sums.subjects(db)):
         subjects.add(Subject(kind, resolve_team(name) if kind == "team" else name))
     return sorted(subjects)
+
+
+def list_sites(db: Store) -> list[str]:
+    """Return the sites that hosts and services are in. Raises StoreError."""
+    with store_errors("reading entities"):
+        return sorted(map(str, filter(None, db[entities.COLLECTION].distinct(f"infos.{settings(db).site_info}"))))
+
+
+def has_hosts(db: Store) -> bool:
+    with store_errors("reading entities"):
+        return db[entities.COLLECTION].find_one({"type": "component"}, ["_id"]) is not None
 
 
 def _find_keys(db: Store, subject: Subject) -> set[str]:
