@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -32,6 +33,10 @@ lazy from canopsis.core.paging_effect.text import describe_effect
 DRIFT = 3
 """The exit code of ``plan --exit-code`` when the live configuration differs from the files."""
 
+_COMMENT_OR_REFERENCE = re.compile(r"(?:^|(?<= ))#(?: .*)?$|^#.*|\$(?:env|file)\b", re.MULTILINE)
+_UNUSABLE_ITEMS = re.compile(r"^# Cannot be used: .*\n(?:#.*\n)*", re.MULTILINE)
+"""The comments that an export writes itself."""
+
 
 def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
     """Register the export, plan, apply and test subcommands. ``add`` is argparse's ``add_parser``."""
@@ -41,6 +46,9 @@ def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
     )
     export.add_argument("--secrets", action="store_true", help="include secrets (administrators only; audited)")
     export.add_argument("--ended", action="store_true", help="include the windows that have ended")
+    export.add_argument(
+        "--force", action="store_true", help="also replace files with comments or references to secrets"
+    )
     plan = add("plan", help="show what applying files would change")
     plan.add_argument("--exit-code", action="store_true", help=f"exit with {DRIFT} if anything would change")
     apply = add("apply", help="make the site match files; one invalid item cancels all changes")
@@ -122,7 +130,13 @@ def _export(args: argparse.Namespace) -> int:
         # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
         write_export(_join_exports(kinds, is_json).encode())
         return DONE
-    _save(_by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}, private=args.secrets)
+    files = _by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}
+    if not args.force and (edited := [str(file) for file, text in files.items() if _would_lose_edits(file, text)]):
+        names = ", ".join(edited)
+        raise SiteError(
+            f"an export would delete the comments or references in {names}; choose another path, or add --force"
+        )
+    _save(files, private=args.secrets)
     print_line(f"{sum(kind['count'] for kind in kinds)} items written to {args.to}")
     return DONE
 
@@ -140,6 +154,14 @@ def _by_file(folder: Path, kinds: Sequence[Mapping[str, Any]]) -> dict[Path, str
     return {
         folder / kind["name"]: kind["content"] for kind in kinds if kind["content"] or (folder / kind["name"]).exists()
     }
+
+
+def _would_lose_edits(path: Path, exported: str) -> bool:
+    """Return whether a file has a comment or a reference to a secret that the export lacks."""
+    if not path.is_file() or not os.access(path, os.R_OK):
+        return False
+    text = _UNUSABLE_ITEMS.sub("", path.read_text("utf-8", errors="replace"))
+    return any(edit not in exported for edit in _COMMENT_OR_REFERENCE.findall(text))
 
 
 def _save(files: Mapping[Path, str], *, private: bool) -> None:
@@ -174,6 +196,8 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
         footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
         effect = list(describe_effect(plan.effect)) if plan.effect else []
         print_line("\n".join([*plan.lines(), *(["", *effect, ""] if effect else []), plan.summary(), *footer]))
+    for warning in plan.warnings:
+        print_progress(f"warning: {warning}")
     for line in config_client.refusals(plan, items):
         print_error(line)
     if plan.refused:

@@ -12,7 +12,7 @@ from canopsis.api.http.body import MAX_BODY, body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
-from canopsis.api.paging_effect.effect import find_effect
+from canopsis.api.paging_effect.effect import find_effect, list_mistakes
 from canopsis.core.config_as_code.plan import ConfigPlan
 from canopsis.errors import InputError, RequestError
 
@@ -83,7 +83,8 @@ def export_secrets(call: Call) -> Response:
 )
 def plan(call: Call) -> Response:
     planner = Planner(call, call.body)
-    return one(structs.replace(planner.plan(), effect=find_effect(call, planner.build_draft())))
+    draft = planner.build_draft()
+    return one(structs.replace(planner.plan(), effect=find_effect(call, draft), warnings=list_mistakes(call, draft)))
 
 
 @resource.post(

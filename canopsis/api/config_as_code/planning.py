@@ -1,7 +1,7 @@
 """Compares the desired configuration with the stored one and validates each change. Nothing is written."""
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from itertools import groupby
@@ -11,7 +11,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.api.config_as_code.sections import Section, sections
-from canopsis.api.http.call import Call
+from canopsis.api.http.call import SITE_ZONE, Call
 from canopsis.api.json_encoding import encode
 from canopsis.core.config_as_code.differences import ConfigDifference, differences, is_same
 from canopsis.core.config_as_code.items import (
@@ -27,7 +27,9 @@ from canopsis.core.config_as_code.items import (
 from canopsis.core.config_as_code.plan import ConfigPlan, ItemChange
 from canopsis.core.config_as_code.references import reject_references
 from canopsis.core.dry_run.draft import ConfigDraft
+from canopsis.core.notifications import notification_settings
 from canopsis.core.rules.ambiguities import describe_ambiguity
+from canopsis.core.schedules.site_zone import SiteZone, depends_on_zone, lacks_zone
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store.mongo.operations import Document
 
@@ -65,10 +67,14 @@ class Planner:
     """Computes the steps that turn the stored configuration into the desired one.
 
     The constructor raises InputError for an item without an id or a kind, and StoreError. An ambiguous value only gets
-    a warning, because the export of an earlier release may have it. With ``strict``, it is rejected.
+    a warning, because the export of an earlier release may have it. With ``strict``, it is rejected. ``by_name``
+    replaces the sections of the site.
     """
 
-    def __init__(self, call: Call, wanted: DesiredConfig, *, strict: bool = False) -> None:
+    def __init__(
+        self, call: Call, wanted: DesiredConfig, *, strict: bool = False, by_name: Mapping[str, Section] | None = None
+    ) -> None:
+        self._sections = by_name or sections()
         self._call = replace(call, foreseen=self._planned_items)
         self._wanted = wanted
         self._strict = strict
@@ -76,13 +82,17 @@ class Planner:
         self._authorized: dict[tuple[str, str], Call | str] = {}
         self._unchanged = self._spared = 0
         by_kind = _by_kind(wanted)
+        for settings in by_kind.get(notification_settings.KIND.name, ()):
+            # They are planned after the rotas, because their fallback can name one.
+            if zone := settings.fields.get("timezone"):
+                call.cache[SITE_ZONE] = SiteZone(str(zone))
 
         def writes(kind: str, only: Collection[str] | None) -> Iterator[PlanStep]:
             items = [item for item in by_kind[kind] if only is None or item.id in only]
-            return self._plan_writes(sections()[kind], items)
+            return self._plan_writes(self._sections[kind], items)
 
         def deletions(kind: str, _only: Collection[str] | None) -> Iterator[PlanStep]:
-            return self._plan_deletions(sections()[kind], {item.id for item in by_kind[kind]})
+            return self._plan_deletions(self._sections[kind], {item.id for item in by_kind[kind]})
 
         self.steps = list(_in_order(list(by_kind), writes))
         # Delete in reverse order, so that rules are deleted before the items that they refer to.
@@ -104,7 +114,7 @@ class Planner:
         """Return the items of one kind as they would be stored after the steps planned so far."""
         if kind not in self._planned:
             since = 0.0 if self._wanted.ended and self._wanted.prune else self._call.now
-            self._planned[kind] = sections()[kind].stored(self._call, since, named)
+            self._planned[kind] = self._sections[kind].stored(self._call, since, named)
         return self._planned[kind]
 
     def _authorize(self, section: Section, method: str) -> Call:
@@ -147,8 +157,15 @@ class Planner:
                     yield _rejected_step(section, item.id, obstacles[item.id])
                 else:
                     yield from self._plan_write(section, item, stored)
-            except (InputError, RequestError) as error:
+            except RequestError as error:
                 yield _rejected_step(section, item.id, error)
+            except InputError as error:
+                step = _rejected_step(section, item.id, error)
+                named = error.value.strip("'").removeprefix(f"{section.name}:")
+                if named != item.id and named in counts and named not in stored:
+                    hint = f"{named} is in the files, but has a mistake too, or they refer to each other in a cycle."
+                    step = _rejected_step(section, item.id, f"{step.change.reason} {hint}")
+                yield step
 
     def _plan_write(self, section: Section, item: Item, stored: dict[str, Document]) -> Iterator[PlanStep]:
         """Yield the step that writes an item, unless it is unchanged. Raises InputError, RequestError."""
@@ -169,9 +186,16 @@ class Planner:
         crud.check(self._authorize(section, "PUT"), parsed, shown)
         stored[item.id] = canonical_form(parsed)
         fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
-        warnings = [*map(describe_ambiguity, crud.ambiguities(parsed)), *crud.warnings(parsed)]
+        warnings = [*map(describe_ambiguity, crud.ambiguities(parsed)), *crud.warnings(parsed, existing)]
+        if not existing and depends_on_zone(crud.kind, after) and self._falls_back_to_utc(crud.kind, item):
+            warnings.append("timezone: neither it nor the site has one, so its times are UTC. Name the zone")
         change = ItemChange(section.name, item.id, "change" if existing else "create", fields, warnings=warnings)
         yield PlanStep(change, parsed, shown)
+
+    def _falls_back_to_utc(self, struct: type, item: Item) -> bool:
+        layers = item.fields.get("layers", ())
+        has_zoned_layers = layers and all(layer.get("timezone") for layer in layers) and "members" not in item.fields
+        return lacks_zone(struct, item.fields) and not has_zoned_layers and not self._call.site_zone.name
 
     def _parse_item(self, section: Section, item: Item, stored: Document | None) -> msgspec.Struct:
         """Parse an item and replace its masked secrets with the stored values. Raises InputError, RequestError."""

@@ -17,6 +17,8 @@ from canopsis.core import budget
 from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.dry_run.stored_configuration import WINDOW
 from canopsis.core.entities import silence_rule
+from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.notifications.mistakes import find_mistakes
 from canopsis.core.notifications.recipients.address_masking import mask_addresses
 from canopsis.core.paging_effect.alert_inputs import AlertInputs
 from canopsis.core.paging_effect.comparison import compare_versions, needs_confirmation
@@ -24,7 +26,9 @@ from canopsis.core.paging_effect.periods import coming_days
 from canopsis.core.paging_effect.preview import PAGING_KINDS
 from canopsis.core.paging_effect.result import PagingEffect
 from canopsis.core.paging_effect.seen_alerts import collect_conditions
-from canopsis.core.paging_effect.versions import VersionPair
+from canopsis.core.paging_effect.versions import ConfigVersion, VersionPair
+from canopsis.core.references.fields import TEAM
+from canopsis.errors import InputError
 from canopsis.store import paging_effect
 from canopsis.store.dry_run import read_entity
 
@@ -55,6 +59,21 @@ def find_effect(call: Call, draft: ConfigDraft) -> PagingEffect | None:
         _mask_addresses(effect)
     effect.needs_confirmation = needs_confirmation(effect)
     return effect
+
+
+def list_mistakes(call: Call, draft: ConfigDraft) -> list[str]:
+    """Return the likely mistakes in the paging that a draft leaves, if it changes paging. Raises StoreError."""
+    may_see_all = all(may_read(call, kind) for kind in (notification_rule.KIND.name, TEAM))
+    if not may_see_all or not any(map(_concerns_paging, draft.items.items())):
+        return []
+    with budget.unlimited():
+        stored = call.ask(read_configuration, coming_days(call.now), PAGING_KINDS)
+        after = ConfigVersion(stored.with_draft(draft), stored.get_recipients(draft), call.now)
+    try:
+        with budget.limited():
+            return find_mistakes(after.configuration.rules, after.readiness, call.now)
+    except InputError:
+        return ["the rules and rotas are too many to be searched for mistakes"]
 
 
 def _concerns_paging(item: tuple[tuple[str, str], dict[str, object] | None]) -> bool:

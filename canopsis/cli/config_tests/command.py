@@ -35,7 +35,7 @@ def run(args: argparse.Namespace) -> int:
     if site.errors:
         print_progress("no test was run, because the configuration is not valid")
     else:
-        results += [*_check_gaps(site, args), *_run_tests(folder, site.configuration, args)]
+        results += [*_check_gaps(site, args), *_run_tests(folder, site, args)]
     if args.junit:
         _write_junit(Path(args.junit), results)
     _print_results(results, args)
@@ -72,24 +72,21 @@ def _check_gaps(site: FileSite, args: argparse.Namespace) -> Iterator[CheckResul
         yield CheckResult(args.folder, f"Every rule reaches somebody for {DAYS} days", gaps)
 
 
-def _run_tests(folder: Path, configuration: SiteConfiguration, args: argparse.Namespace) -> Iterator[CheckResult]:
+def _run_tests(folder: Path, site: FileSite, args: argparse.Namespace) -> Iterator[CheckResult]:
     files = [
         path for path in list_folder(folder) if is_in_tests(path, folder) and path.suffix.lower() in _TEST_SUFFIXES
     ]
     if not files:
         print_progress(f"warning: there are no tests. Put them in YAML files in {folder / TESTS}/.")
     for path in files:
-        try:
-            tests = [test for document in documents_in(str(path), file_decoder(args)) for test in as_list(document)]
-        except InputError as error:
-            yield CheckResult(str(path), "The file can be read", [str(error)])
-            continue
+        tests = [test for document in documents_in(str(path), file_decoder(args)) for test in as_list(document)]
         if not tests:
             yield CheckResult(str(path), "The file has tests", ["It is empty. Add a test, or delete it."])
         for number, document in enumerate(tests, 1):
             name = str((isinstance(document, dict) and document.get("name")) or f"test {number}")
+            test = {"timezone": site.zone} | document if site.zone and isinstance(document, dict) else document
             try:
-                failures, timeline = _run_test(_with_payloads(document, path.parent, args), configuration, args)
+                failures, timeline = _run_test(_with_payloads(test, path.parent, args), site.configuration, args)
             except (InputError, SiteError) as error:
                 failures, timeline = [str(error)], ""
             yield CheckResult(str(path), name, failures, timeline)

@@ -13,6 +13,7 @@ from canopsis.core.references.documents import list_targets
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, Rule
 from canopsis.core.schedules.schedule import with_zone
+from canopsis.core.schedules.site_zone import depends_on_zone, lacks_zone, with_zone_name
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
@@ -128,7 +129,10 @@ def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) ->
 
 def canonical_form(parsed: msgspec.Struct) -> dict[str, Any]:
     """Return the canonical JSON form of a configuration item: no default values, and times in its own time zone."""
-    return _fields(parsed, getattr(parsed, "timezone", "UTC"))
+    fields = _fields(parsed, getattr(parsed, "timezone", "UTC"))
+    # Without it, the item would take the zone of the site that loads it.
+    means_utc = depends_on_zone(type(parsed), fields) and lacks_zone(type(parsed), fields)
+    return with_zone_name(fields, "UTC") if means_utc else fields
 
 
 def _fields(struct: msgspec.Struct, timezone: str) -> dict[str, Any]:

@@ -40,6 +40,7 @@ class ConfigPlan(msgspec.Struct):
     effect: Annotated[
         PagingEffect | None, Meta(description="Set in a plan that changes an item on which paging depends.")
     ] = None
+    warnings: Annotated[list[str], Meta(description="Likely mistakes in the paging that the site would have.")] = []
 
     @property
     def refused(self) -> list[ItemChange]:

@@ -1,7 +1,7 @@
 """The on-call readiness check: the coming gaps in rules and rotas, and the people whom a page would not reach."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Annotated, Literal
 
 import msgspec
@@ -20,12 +20,11 @@ from canopsis.core.on_call.absences import Absence
 from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.push import push_contact_id
-from canopsis.core.schedules.schedule import Period
 from canopsis.core.text import MAX_NAME
 
 DAYS = 14
 
-_STEPS_PER_AUDIENCE = 20
+_STEPS_PER_AUDIENCE, _STEPS_PER_GAP = 20, 3
 
 Reason = Literal["gap", "no-channel", "push-only", "no-reminders"]
 
@@ -82,6 +81,7 @@ class ReadinessCheck:
     broken: Collection[str]
     has_mail_server: bool
     absences: Sequence[Absence] = ()
+    _uncovered: dict[object, list[ReadinessFinding]] = field(default_factory=dict, init=False, compare=False)
 
     def check_rule(self, rule: ActiveRule, now: float) -> Iterator[ReadinessFinding]:
         """Yield the first time within its hours at which a rule pages nobody. With ``alarm:team``, do so by team."""
@@ -89,21 +89,33 @@ class ReadinessCheck:
             if gaps := self.list_gaps(rule, owners, now):
                 yield msgspec.structs.replace(gaps[0], rule=rule.id, team=team_name, later_gaps=len(gaps) - 1)
 
-    def list_gaps(self, rule: ActiveRule, owners: Sequence[str], now: float) -> list[ReadinessFinding]:
-        """Return every time within its hours at which a rule pages nobody for an alarm with these owners."""
+    def list_gaps(
+        self, rule: ActiveRule, owners: Sequence[str], now: float, *, addresses: Sequence[str] = ()
+    ) -> list[ReadinessFinding]:
+        """Return every time within its hours at which a rule pages nobody for an alarm with these owners.
+
+        ``addresses`` are those of the steps to check. An empty step passes the page on, so by default all count.
+        """
         if rule.act.mode is not Mode.PAGING:
             return []
-        # An empty step passes the page to the next one at once, so the steps count together.
-        addresses = [address for step in rule.act.steps for address in step.to]
+        addresses = tuple(addresses or (address for step in rule.act.steps for address in step.to))
+        if not rule.act.alarm_roles and not self.directory.contact_roles:
+            owners = ()
+        key = addresses, tuple(owners), now
+        if key not in self._uncovered:
+            self._uncovered[key] = list(self._find_uncovered(addresses, owners, now))
+
         gaps: list[ReadinessFinding] = []
-        for period, audience in self._list_audiences(rule, addresses, owners=owners, now=now):
-            if not self._reaches_nobody(audience, period.start, is_team_known=bool(owners)):
-                continue
-            if gaps and gaps[-1].stop >= period.start:
-                gaps[-1] = msgspec.structs.replace(gaps[-1], stop=period.stop)
-            else:
-                rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
-                gaps.append(ReadinessFinding(next(rotas, ""), "gap", start=period.start, stop=period.stop))
+        for uncovered in self._uncovered[key]:
+            start = uncovered.start
+            while (hours := rule.schedule.next(start)) and (start := max(start, hours.start)) < uncovered.stop:
+                spend(_STEPS_PER_GAP)
+                stop = min(hours.stop, uncovered.stop)
+                if gaps and gaps[-1].stop >= start:
+                    gaps[-1] = msgspec.structs.replace(gaps[-1], stop=stop)
+                else:
+                    gaps.append(ReadinessFinding(uncovered.rota, "gap", start=start, stop=stop))
+                start = stop
         return gaps
 
     def list_teams(self, rule: ActiveRule) -> list[tuple[str, list[str]]]:
@@ -114,18 +126,20 @@ class ReadinessCheck:
         teams = (team for team in self.directory.teams.values() if matches({"team": team.id}))
         return [(team.name or team.id, [f"team:{team.id}"]) for team in teams]
 
-    def _list_audiences(
-        self, rule: ActiveRule, addresses: Sequence[str], *, owners: Sequence[str], now: float
-    ) -> Iterator[tuple[Period, Audience]]:
-        """Split the coming hours of a rule wherever its recipients change, leave or return."""
+    def _find_uncovered(
+        self, addresses: Sequence[str], owners: Sequence[str], now: float
+    ) -> Iterator[ReadinessFinding]:
+        """Split the coming days wherever the recipients change, leave or return, and yield the parts with nobody."""
         start, horizon = now, now + DAYS * 86_400
-        while (hours := rule.schedule.next(start)) and (start := max(start, hours.start)) < horizon:
+        while start < horizon:
             spend(_STEPS_PER_AUDIENCE)
             audience = self.directory.audience(addresses, owners, start)
             absences = (absence for target in audience.destinations.values() for absence in self._absences_of(target))
             edges = (moment.timestamp() for absence in absences for moment in (absence.start, absence.stop))
-            stop = min(hours.stop, horizon, audience.valid_until, *(edge for edge in edges if edge > start))
-            yield Period(start, stop), audience
+            stop = min(horizon, audience.valid_until, *(edge for edge in edges if edge > start))
+            if self._reaches_nobody(audience, start, is_team_known=bool(owners)):
+                rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
+                yield ReadinessFinding(next(rotas, ""), "gap", start=start, stop=stop)
             start = stop
 
     def _absences_of(self, destination: Destination) -> list[Absence]:

@@ -34,13 +34,10 @@ class ConfigVersion:
         self, rule: ActiveRule, owners: Sequence[str], *, first_step_only: bool = False
     ) -> list[ReadinessFinding]:
         """Return the coming times at which a rule reaches nobody for an alarm with this team and owner."""
-        if not rule.act.alarm_roles and not self.directory.contact_roles:
-            owners = ()
         key = rule.id, tuple(owners), first_step_only
         if key not in self._gaps:
-            if first_step_only:
-                rule = replace(rule, act=replace(rule.act, escalate=()))
-            self._gaps[key] = self.readiness.list_gaps(rule, owners, self._now)
+            addresses = rule.rule.to if first_step_only else ()
+            self._gaps[key] = self.readiness.list_gaps(rule, owners, self._now, addresses=addresses)
         return self._gaps[key]
 
 

@@ -5,7 +5,7 @@ import { PagingEffect } from "../forms/paging_effect.js";
 
 /** @typedef {{field: string, before?: unknown, after?: unknown, added?: unknown[], removed?: unknown[], secret?: boolean}} Difference */
 /** @typedef {{kind: string, id: string, action: string, fields?: Difference[], reason?: string, warnings?: string[]}} Change */
-/** @typedef {{changes: Change[], unchanged: number, spared: number, fingerprint: string, applied: boolean, effect?: any}} Planned */
+/** @typedef {{changes: Change[], unchanged: number, spared: number, fingerprint: string, applied: boolean, effect?: any, warnings?: string[]}} Planned */
 
 const PAGE = 200;
 const LONGEST = 400;
@@ -27,6 +27,7 @@ export function Plan({ plan, isPartial = false }) {
     <p role="status"><b>${verdict(plan, isPartial)}</b> ${[...counts, t("Unchanged: {count}", { count: number(plan.unchanged) })].join(" · ")}</p>
     ${plan.spared > 0 && html`<p>${t("Windows that are kept because others made them: {count}", { count: number(plan.spared) })}</p>`}
     <${PagingEffect} effect=${plan.effect} />
+    ${plan.warnings?.map((warning) => html`<p class="error" lang="en">${warning}</p>`)}
     <ul aria-label=${t("Changes")}>${rows.slice(0, most).map(({ title, change }) => html`<li class=${change.action}>
       <span class="deed">${t(title)}</span> ${change.kind} <b>${change.id}</b>
       ${change.reason && html`<p class="error">${change.reason}</p>`}

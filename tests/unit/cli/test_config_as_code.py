@@ -53,3 +53,13 @@ def test_plan_reads_the_folder_of_each_team_but_not_its_tests(api, tmp_path):
     api.answer([{"changes": [], "unchanged": 2, "spared": 0, "fingerprint": "f"}])
     assert config.main(["plan", str(tmp_path)]) == 0
     assert [item["id"] for item in json.loads(api.asked[0].body)["items"]] == ["rules", "top"]
+
+
+@pytest.mark.parametrize("edit", ["# Ask the mail team first", "password: {$env: SMTP_PASSWORD}", "port: 25  # no TLS"])
+def test_export_replaces_a_file_with_comments_or_references_only_by_force(api, capsys, tmp_path, edit):
+    path, exported = tmp_path / "mail-servers.yml", "kind: mail-server\nid: default\n"
+    path.write_text(exported + edit)
+    for options, code, content in (([], 1, exported + edit), (["--force"], 0, exported)):
+        api.answer([{"kind": "mail-server", "name": path.name, "count": 1, "content": exported}])
+        assert (config.main(["export", str(tmp_path), *options]), path.read_text()) == (code, content)
+    assert "mail-servers.yml; choose another path, or add --force" in capsys.readouterr().err

@@ -142,7 +142,7 @@ def test_a_mistake_in_a_test_fails_it_and_names_the_field(run, fields, error):
         ),
         ({"z.yml": "contact: {ann: {to: [a@example.org]}}"}, "site/z.yml: contact ann: it is also in site/paging.yml"),
         ({"a.yml": "receiver: {chat: {notifier: slack}}"}, "site/a.yml: receiver chat: settings.url"),
-        ({"a.yml": "contact: {a: {to: ['contact:b']}, b: {to: ['contact:a']}}"}, "would create the cycle"),
+        ({"a.yml": "contact: {a: {to: ['contact:b']}, b: {to: ['contact:a']}}"}, "refer to each other in a cycle"),
     ],
 )
 def test_an_invalid_item_is_reported_with_its_file(run, files, error):
@@ -172,3 +172,73 @@ def test_the_junit_report_has_each_test_and_the_timeline_of_a_failure(run):
     (failure,) = report.findall("testsuite[@name='site/tests/databases.yml']/testcase[@name='outage']/failure")
     assert failure.get("message") == "Expected a page to Bob, but there is none."
     assert "page to Ann" in failure.text
+
+
+def site_with(rule=None, **items):
+    """Return a site in which Ann and Bob take turns for the team db. ``items`` replace the kinds that they name."""
+    site = {
+        "notification-settings": {"default": {"timezone": "America/Los_Angeles"}},
+        "mail-server": {"default": {"host": "smtp.example.org", "sender": "canopsis@example.org"}},
+        "contact": {name: {"to": [f"{name}@example.org"]} for name in ("ann", "bob", "mia")},
+        "rota": {"db": {"members": ["ann", "bob"], "start": "2027-01-04T09:00"}},
+        "team": {"db": {"members": ["ann", "bob"], "rota": "db", "manager": "mia"}},
+        "notification-rule": {"critical": {"pattern": {"state": 2}, "to": ["team:db"]} | (rule or {})},
+    }
+    return json.dumps(site | items)
+
+
+OFFICE_HOURS = {"hours": ["Mon-Fri 09:00-18:00"]}
+TO_MANAGER = {"escalate": [{"after": "15m", "to": ["team:db/manager"]}]}
+ANN_ALONE = {"members": ["ann"], "start": "2027-01-04T09:00"}
+
+
+def test_hours_without_a_zone_follow_the_clocks_of_the_site(run):
+    test = TEST | {"at": "2027-01-12T11:00-08:00", "paged": [{"to": "bob", "within": "1m"}]}
+    assert run(test, site=site_with(OFFICE_HOURS)) == (0, "3 checks: 3 passed, 0 failed\n")
+
+
+@pytest.mark.parametrize(
+    ("site", "error"),
+    [
+        (site_with(OFFICE_HOURS, **{"notification-settings": {}}), "notification-rule critical: timezone"),
+        (
+            site_with(
+                receiver={"sms": {"notifier": "sms", "settings": {"url": "https://sms.example.org"}}},
+                contact={"cy": {"to": ["cy@example.org"], "channels": [{"to": "sms"}]}},
+            ),
+            "contact cy: phone",
+        ),
+    ],
+    ids=["hours without any zone", "an SMS without a phone"],
+)
+def test_what_a_plan_rejects_fails_the_test(run, site, error):
+    code, output = run(site=site)
+    assert code == 1
+    assert error in output
+
+
+@pytest.mark.parametrize(
+    ("site", "warning"),
+    [
+        (site_with(TO_MANAGER, rota={"db": ANN_ALONE | {"hours": ["08:00-24:00"]}}), "step 1 reaches nobody"),
+        (site_with(team={"db": {"members": ["ann", "bob"]}}), "team db: it has no rota"),
+        (site_with(TO_MANAGER, team={"db": {"rota": "db"}}), "Give the team a manager"),
+        (site_with({"escalate": [{"after": "5m", "to": ["team:db/2"]}]}, rota={"db": ANN_ALONE}), "a second person"),
+        (site_with({"after": 15}), "after: 15 means seconds"),
+        (site_with(OFFICE_HOURS | {"final": True}), "it holds critical alerts for up to 2d15h"),
+    ],
+    ids=["daily gap", "no rota", "no manager", "no second", "no unit", "final office hours"],
+)
+def test_a_likely_mistake_gets_a_warning(run, site, warning):
+    assert warning in run(site=site)[1]
+
+
+def test_a_test_file_that_cannot_be_read_exits_with_2(run):
+    assert run("- {name: [")[0] == 2
+
+
+def test_each_team_among_the_responders_of_an_opsgenie_alert_is_paged(run):
+    teams = {"db": {"members": ["ann"]}, "web": {"members": ["bob"]}}
+    payload = {"message": "Down", "priority": "P1", "responders": [{"type": "team", "name": name} for name in teams]}
+    test = TEST | {"alerts": [{"source": "opsgenie/shop", "payload": payload}], "paged": ["ann", "bob"]}
+    assert run(test, site=site_with({"to": ["alarm:team"]}, team=teams))[0] == 0
