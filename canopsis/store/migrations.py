@@ -35,6 +35,7 @@ from canopsis.store import (
     rules,
     safety_check,
     shift_record,
+    site_zone,
     source_health,
     source_mappings,
     status_pages,
@@ -159,6 +160,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     incidents.COLLECTION: incidents.INDEXES,
     incident_entries.COLLECTION: incident_entries.INDEXES,
     subscribers.COLLECTION: subscribers.INDEXES,
+    subscribers.OPT_OUTS: (),
     subscribers.SIGN_UP_COUNTS: subscribers.EXPIRY_INDEXES,
     announcements.COLLECTION: announcements.INDEXES,
     announcements.WORK: (),
@@ -322,6 +324,7 @@ def _run_steps(db: Store) -> list[str]:
             _run_step(db, step)
             changes.append(f"step {number}: {what}")
     if not stored_version:
+        site_zone.mark_new_site(db)
         changes += _add_default_rules(db)
     if stored_version != VERSION:
         db[META].update_one({"_id": "schema"}, {"$set": {"version": VERSION}}, upsert=True)

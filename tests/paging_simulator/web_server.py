@@ -55,7 +55,9 @@ class WebServer:
         )
         # The oracle names entities as mapping 1 does.
         mappings = SimpleNamespace(get=lambda _source_id: 1, remember=lambda _source_id, _mapping: None)
-        self._site = SimpleNamespace(backend=backend, roles=UNLIMITED_ROLES, spool=None, source_mappings=mappings)
+        self._site = SimpleNamespace(
+            backend=backend, roles=UNLIMITED_ROLES, spool=None, source_mappings=mappings, find_renames=lambda *_: {}
+        )
 
     def report(self, report: Report) -> list[bytes]:
         webhook, source = "/api/v1/sources/{kind}/{name}", {"kind": "alertmanager", "name": report.sender}

@@ -1,6 +1,7 @@
 """Routes for password login, logout and showing the current user."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Annotated
 
 import msgspec
@@ -15,7 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.core.parameters import flag
-from canopsis.errors import RequestError
+from canopsis.errors import RequestError, StoreError
 from canopsis.store.access.users import User
 
 resource = Resource("account")
@@ -42,6 +43,7 @@ class CurrentUser(msgspec.Struct):
     via: Via
     role: str = ""
     """The user's first role, for clients that expect a single role."""
+    site_timezone: Annotated[str, msgspec.Meta(description="The site's time zone, if it has one.")] = ""
 
 
 class StatusMessage(msgspec.Struct):
@@ -139,4 +141,7 @@ def describe_user(call: Call, identity: Identity) -> CurrentUser:
     rights = call.site.roles.rights(identity)
     bounded = [right for right, scope in rights.items() if scope is not None]
     first = next(iter(identity.roles), "")
-    return CurrentUser(identity.name, identity.roles, list(rights), bounded, identity.via, first)
+    user = CurrentUser(identity.name, identity.roles, list(rights), bounded, identity.via, first)
+    with suppress(StoreError):  # The console must open without the database too, to show its status.
+        user.site_timezone = call.site_zone.name
+    return user

@@ -47,8 +47,10 @@ from canopsis.core.role import BuiltInRole, Verb
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
+from canopsis.core.schedules.site_zone import SiteZone, lacks_zone, with_site_zone
 from canopsis.core.source_health.observations import SourceName
 from canopsis.core.text import name_of
+from canopsis.store import site_zone
 from canopsis.store.live_rules import LiveKinds
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
@@ -59,6 +61,9 @@ EXTENSION = "canopsis"
 
 SHARED_REFERENCES = "references"
 """The key in ``Call.cache`` under which a request for many items keeps one ``ReferenceCheck`` for all of them."""
+
+SITE_ZONE = "site_zone"
+"""The key in ``Call.cache`` of the site's zone. A plan that changes the zone puts the new one there."""
 
 RejectedInput = tuple[Mapping[str, Any] | bytes, str]
 """The fields of a rejected event, or a body that could not be converted, and the reason."""
@@ -203,6 +208,18 @@ class Call:
         parsed = read_struct(resolved, kind)
         references.check(kind, resolved, stored)
         return parsed
+
+    @property
+    def site_zone(self) -> SiteZone:
+        """The time zone of the site. Raises StoreError."""
+        if SITE_ZONE not in self.cache:
+            self.cache[SITE_ZONE] = self.ask(site_zone.read)
+        zone: SiteZone = self.cache[SITE_ZONE]
+        return zone
+
+    def with_zone(self, kind: type, sent: Mapping[str, Any], stored: Mapping[str, Any] | None) -> Mapping[str, Any]:
+        """Fill in the time zone of an item that needs one. Raises InputError, StoreError."""
+        return with_site_zone(kind, sent, stored, self.site_zone) if lacks_zone(kind, sent) else sent
 
     @property
     def references(self) -> ReferenceCheck:

@@ -159,7 +159,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
     ambiguities: Callable[[S], Sequence[InputError]] = _no_ambiguities
     depths: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, int]] = _no_depths
     requires_id: bool = False
-    warnings: Callable[[S], Sequence[str]] = lambda _sent: ()
+    warnings: Callable[[S, Document | None], Sequence[str]] = lambda _sent, _stored: ()
     removal_warnings: Callable[[Call, Document], list[str]] = lambda _call, _stored: []
     draft: Callable[[Call, str, S | None], ConfigDraft] | None = None
 
@@ -283,7 +283,7 @@ class Crud[S: msgspec.Struct, Q: Query]:
         if is_read_item(sent):
             sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
         filled = self.fill(call, call.references.resolve(self.kind, sent, existing), existing)
-        parsed = self.complete(call, self.parse_fields(filled), existing)
+        parsed = self.complete(call, self.parse_fields(call.with_zone(self.kind, filled, existing)), existing)
         if strict and (ambiguities := self.ambiguities(parsed)):
             stored = {(ambiguity.value, ambiguity.allowed) for ambiguity in self._stored_ambiguities(existing)}
             for error in ambiguities:

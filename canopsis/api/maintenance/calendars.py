@@ -174,7 +174,7 @@ def _plan_window(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
     entry, stored = item.entry, item.stored
     before = None if stored is None else rules.without_metadata(stored)
     wanted = before if item.is_outdated else window_of(entry, before, covers, keep_times=item.is_unchanged)
-    window = None if wanted is None else validate_window(call, wanted | {"id": item.id}, stored)
+    window = None if wanted is None else validate_window(call, {"timezone": "UTC", **wanted, "id": item.id}, stored)
     if item.is_outdated:
         return _Result(item.report("unchanged", "ignored: a newer version of this event has been imported"))
     if window is None:

@@ -17,7 +17,6 @@ from canopsis.core.rules.rule import Time
 from canopsis.core.schedules.schedule import derived_id
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.operations import Document
-from canopsis.store.rules import without_metadata
 
 
 class WindowSplit(msgspec.Struct, forbid_unknown_fields=True):
@@ -37,7 +36,7 @@ def split(call: Call) -> Response:
     check_preconditions(request, stored)
     if "unusable" in stored:
         raise RequestError(409, f"This release cannot use the window {stored['id']}. Edit all of it, or delete it.")
-    series = without_metadata(stored)
+    series = windows.fields_to_copy(stored)
     result = split_series(series, sent.start, with_later=sent.with_later)
 
     replacement = sent.replacement

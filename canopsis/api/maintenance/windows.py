@@ -143,12 +143,17 @@ def save(call: Call, sent: Mapping[str, Any], rev: int | None = None) -> Documen
     )
 
 
+def fields_to_copy(stored: Document) -> Document:
+    """Return the fields of a window from which others are made. Those must not take the zone of the site."""
+    return {"timezone": "UTC"} | rules.without_metadata(stored)
+
+
 def end(call: Call, existing: Document) -> Document:
     """End the current period of a maintenance window now, and return the window in its API format.
 
     Raises RequestError (403; 409 if no period is running), InputError, StoreError.
     """
-    replacing = end_current_period(rules.without_metadata(existing), call.now)
+    replacing = end_current_period(fields_to_copy(existing), call.now)
     if not replacing:
         detail = (
             f"the maintenance window {existing['id']} is not running: delete it, or add an exception to skip a period"

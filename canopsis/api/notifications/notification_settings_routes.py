@@ -1,6 +1,8 @@
 """Routes for the global notification settings."""
 
+from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
 from flask import Response
 from msgspec import structs
@@ -45,7 +47,14 @@ def _restore_url(sent: NotificationSettings, stored: Document) -> NotificationSe
     return structs.replace(sent, heartbeat_url=url)
 
 
-SETTINGS = replace(crud_of(KIND, MaskedRuleStore(KIND.name, _mask_url, _restore_url)), allow=_check)
+def _keep_zone(_call: Call, sent: Mapping[str, Any], stored: Document | None) -> Mapping[str, Any]:
+    # A file may be older than the zone that somebody has chosen under Set-up.
+    return {"timezone": stored["timezone"], **sent} if stored and "timezone" in stored else sent
+
+
+SETTINGS = replace(
+    crud_of(KIND, MaskedRuleStore(KIND.name, _mask_url, _restore_url)), allow=_check, fill=_keep_zone, requires_id=True
+)
 SETTINGS.declare(resource)
 
 

@@ -120,7 +120,7 @@ def crud_of[D: ConfigObject](kind: ConfigKind[D], masked: MaskedRuleStore[D] | N
         written=without_metadata,
         parse=partial(parse_storable_rule, kind),
         ambiguities=partial(_ambiguities, kind),
-        warnings=lambda rule: find_field_warnings(kind, document_of(rule)),
+        warnings=lambda rule, _stored: find_field_warnings(kind, document_of(rule)),
         limit=MAX_RULE_BYTES,
         delete_all=stored.delete_all,
         item_kind=kind.name,

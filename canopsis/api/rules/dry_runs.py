@@ -16,6 +16,7 @@ from canopsis.core.rules import table
 from canopsis.core.rules.ambiguities import first_ambiguity
 from canopsis.core.rules.rule import ConfigKind, Rule, parse
 from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
+from canopsis.core.schedules.site_zone import lacks_zone
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.operations import Document
 
@@ -65,7 +66,15 @@ def compile_drafts[R: Rule, A](
 ) -> RuleSet[R, A]:
     """Return the rules that would be active if these were saved. ``tables`` is None if they use none."""
     references = call.references
-    given = {kind.name: _validate_rules(kind, [references.resolve(kind.struct, rule) for rule in drafts], field)}
+    needs_zones = any(lacks_zone(kind.struct, rule) for rule in drafts)
+    replaced_rules = {rule["id"]: rule for rule in stored_rules(call, kind.name)[kind.name]} if needs_zones else {}
+    completed = [
+        dict(
+            call.with_zone(kind.struct, references.resolve(kind.struct, rule), replaced_rules.get(str(rule.get("id"))))
+        )
+        for rule in drafts
+    ]
+    given = {kind.name: _validate_rules(kind, completed, field)}
     if tables is not None:
         given[table.KIND.name] = _validate_rules(table.KIND, tables, "tables")
     for name, stored in ({} if alone else stored_rules(call, *given)).items():

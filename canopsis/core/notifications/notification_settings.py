@@ -10,6 +10,7 @@ from canopsis.core.on_call.addresses import MAX_ADDRESSES, account_contact_id, a
 from canopsis.core.push import SERVICE_PATTERN
 from canopsis.core.references.fields import Recipient
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
+from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
 DEFAULT = "default"
@@ -22,9 +23,12 @@ _FALLBACK_HINT = "the id of a receiver, a mail address, contact:ID or rota:ID"
 
 
 class NotificationSettings(ConfigObject, kw_only=True):
-    """Site-wide notification settings: the console URL for links, the fallback recipients and the heartbeat URL."""
+    """Site-wide settings: the time zone, the console URL for links, the fallback recipients and the heartbeat URL."""
 
     id: Annotated[str, Meta(description="Always default: a site has one item of this kind.")]
+    timezone: Annotated[
+        str, Meta(description="The site's time zone, such as Europe/Paris. New items that name no zone take it.")
+    ] = ""
     console_url: Annotated[
         str,
         Meta(
@@ -59,6 +63,8 @@ class NotificationSettings(ConfigObject, kw_only=True):
     def check(self) -> None:
         if self.id != DEFAULT:
             raise InputError("id", self.id, f"{DEFAULT}, because a site has only one item of this kind")
+        if self.timezone:
+            zone_of(self.timezone)
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):
             raise InputError("console_url", self.console_url, CONSOLE_URL_HINT)
         for index, text in enumerate(self.push_services):

@@ -40,7 +40,9 @@ class ReportSettings(ConfigObject, kw_only=True):
         return f"{self.timezone} {self.site_info}"
 
 
-DEFAULT_SETTINGS = ReportSettings(id=DEFAULT)
+def default_settings(site_zone: str = "") -> ReportSettings:
+    return ReportSettings(id=DEFAULT, timezone=site_zone or "UTC")
+
 
 KIND: ConfigKind[ReportSettings] = ConfigKind(
     "report-settings", ReportSettings, noun="set of report settings", columns=("timezone", "site_info")

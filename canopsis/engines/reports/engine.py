@@ -5,6 +5,8 @@ It also fills the timelines of major incidents. It receives no events.
 
 from time import monotonic
 
+from canopsis.core.notifications import notification_settings
+from canopsis.core.notifications.notification_settings import NO_SETTINGS
 from canopsis.core.notifications.recipients import directory
 from canopsis.core.reports import report_schedule, report_settings
 from canopsis.engines.incidents.timelines import copy_due_timeline
@@ -39,7 +41,10 @@ class ReportEngine(Engine):
         """
         deadline, self._deadline = self._deadline or monotonic() + RUN_SECONDS, None
         declared = self._declared.current(ctx)
-        settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)
+        zone = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT, NO_SETTINGS).timezone
+        settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT) or report_settings.default_settings(
+            zone
+        )
         applied = ctx.ask(retention.read, retention.ALARMS)
         effects = (
             self._shift_changes.step(declared, now, ctx)

@@ -132,12 +132,14 @@ def restore(
 
 def _describe_access(kept: KeptAccess, report: AccessReport, origin: Origin) -> Iterator[str]:
     if kept.has_users:
-        yield f"kept the site's logins, roles, keys, secret links and subscribers; {REVIVE_ACCESS} restores the backup's"
+        yield (
+            f"kept the site's logins, roles, keys, secret links and subscribers; {REVIVE_ACCESS} restores the backup's"
+        )
     else:
         yield (
-            f"CHECK: logins, roles, keys and secret links are those of {origin.moment:%F %T} UTC, so any that were "
-            "revoked since work again. Look at canopsis user list, canopsis role list and canopsis key list, and "
-            "renew the links that had leaked."
+            f"CHECK: logins, roles, keys and secret links are those of {origin.moment:%F %T} UTC, so any that "
+            "were revoked since work again. Look at canopsis user list, canopsis role list and canopsis key list, "
+            "and renew the links that had leaked."
         )
     if report.disabled_users:
         yield f"deleted after the backup, so now disabled and without keys: {', '.join(report.disabled_users)}"

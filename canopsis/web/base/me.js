@@ -4,7 +4,7 @@ import { loadDocument } from "./document.js";
 import { Store } from "./store.js";
 import { clearTab } from "./tab_storage.js";
 
-/** @typedef {{name: string, roles: string[], rights: string[], bounded: string[], via: string}} Me */
+/** @typedef {{name: string, roles: string[], rights: string[], bounded: string[], via: string, site_timezone: string}} Me */
 
 /** @type {Store<Me | null>} */
 export const me = new Store(/** @type {Me | null} */ (null));

@@ -1,6 +1,10 @@
 /** Time zones, and what their clocks show. */
+import { me } from "./me.js";
 
 export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Returns the zone that a form proposes for hours. */
+export const siteZone = () => me.value?.site_timezone || ownZone();
 
 export const zones = () => [...new Set(["UTC", .../** @type {any} */ (Intl).supportedValuesOf("timeZone")])];
 

@@ -67,8 +67,8 @@ export const draftsOf = (schema, values = {}) =>
   Object.fromEntries(fieldsOf(schema).map(([name, each]) => {
     const own = each["x-name"] ?? name;
     // The zone of a stored item matters by itself, unless it is only that of its times.
-    if (each.format === "x-zone" && "rev" in values && !each["x-with"]) return [name, { kind: "choice", given: values[own] ?? "UTC" }];
-    if (each.format === "x-zone") return [name, { kind: "choice", given: zoneOf(values) }];
+    if (each.format === "x-zone" && "rev" in values && !each["x-with"]) return [name, { kind: "choice", given: values[own] ?? (each.default || each["x-proposed"] || "UTC") }];
+    if (each.format === "x-zone") return [name, { kind: "choice", given: values[own] ?? each["x-proposed"] ?? zoneOf(values) }];
     if (each["x-zoned"] && values[own]) return [name, zonedDraft(values[own], zoneOf(values))];
     return [name, draftOf(each, own in values && applies(each, (other) => values[other]) ? values[own] : each.default)];
   }));

@@ -1,7 +1,7 @@
 /** When a rule applies: its times in a zone, how they repeat, and the days to skip. */
 import { html, useState } from "../base/html.js";
 import { locale, t } from "../base/text.js";
-import { ownZone, zones } from "../base/zones.js";
+import { ownZone, siteZone, zones } from "../base/zones.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
 
@@ -36,7 +36,7 @@ export const scheduleOf = ({ start, stop, rrule, exceptions, timezone }) => ({
  * Returns the zone in which a form shows the times of a rule. One that names none repeats in UTC.
  * @param {Record<string, any>} rule @returns {string}
  */
-export const zoneOf = (rule) => rule.timezone ?? (rule.rrule || rule.cron || rule.hours?.length ? "UTC" : ownZone());
+export const zoneOf = (rule) => rule.timezone ?? (rule.rrule || rule.cron || rule.hours?.length ? "UTC" : "rev" in rule ? ownZone() : siteZone());
 
 /**
  * Returns what the controls show of a recurrence rule: one of `REPEATS`, its weekdays and its last day.

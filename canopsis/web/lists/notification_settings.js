@@ -4,15 +4,16 @@ import { recipientsInWords, useDirectory } from "../base/directory.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html } from "../base/html.js";
 import { usePage } from "../base/loading.js";
-import { may } from "../base/me.js";
+import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
+import { ownZone, zones } from "../base/zones.js";
 import { ask } from "../forms/ask.js";
 import { EditedItem } from "../forms/edited_item.js";
 import { NotLoaded } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { runTest } from "./connection_test.js";
 
-/** @typedef {{console_url?: string, fallback?: string[], heartbeat_url?: string, description?: string}} Settings */
+/** @typedef {{timezone?: string, console_url?: string, fallback?: string[], heartbeat_url?: string, description?: string}} Settings */
 
 export const SETTINGS = "/api/v1/notification-settings";
 const ID = "default";
@@ -30,6 +31,7 @@ export async function askForSettings(title, done) {
   const request = (/** @type {Settings} */ values) => ({ method: "PUT", path, body: { description: settings.description, ...values } });
   const save = async (/** @type {Settings} */ values) => {
     await edited.save({ description: edited.data.description, ...values });
+    if (me.value) me.set({ ...me.value, site_timezone: values.timezone ?? "" });
     say({ text: t("Settings saved") });
     if (values.heartbeat_url && values.heartbeat_url !== settings.heartbeat_url) runTest(SETTINGS, ID);
     done();
@@ -37,6 +39,7 @@ export async function askForSettings(title, done) {
   const fields = operation("PUT", itemPath)?.body?.properties ?? {};
   const ownAddress = publicAddress("/console");
   const properties = {
+    timezone: { ...fields.timezone, title: "Time zone of the site", enum: zones(), format: "x-zone", "x-proposed": ownZone() },
     console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
     fallback: {
       ...fields.fallback,
@@ -75,6 +78,8 @@ export function NotificationSettings({ screen }) {
       settings &&
       html`<section class="list notification-settings" tabindex="0" aria-label=${t(screen.title)}>
       <table><tbody>
+        <tr><th scope="row">${t("Time zone of the site")}</th>
+          <td>${settings.timezone || t("Not set. Rules and rotas must name their own.")}</td></tr>
         <tr><th scope="row">${t("Console address")}</th>
           <td>${settings.console_url || t("Not set. Links in messages use the address from the deployment.")}</td></tr>
         <tr><th scope="row">${t("Fallback recipients")}</th>

@@ -4,7 +4,7 @@ import { contactName, loadDirectory, PEOPLE, rotaName } from "../base/directory.
 import { operation, placeOf } from "../base/document.js";
 import { may, me } from "../base/me.js";
 import { t } from "../base/text.js";
-import { ownZone } from "../base/zones.js";
+import { siteZone } from "../base/zones.js";
 import { ask, confirmDeletion } from "../forms/ask.js";
 import { EditedItem } from "../forms/edited_item.js";
 import { askToDelete } from "../lists/removal.js";
@@ -22,13 +22,14 @@ const MOST_CHOICES = 500;
  * @param {string} method @param {string} path */
 export const mayForAnyRota = (method, path) => may(operation(method, path)) && !me.value?.bounded.includes(operation(method, path)?.right ?? "");
 
-const fields = () => rotaFields(operation("POST", ROTAS)?.body?.properties ?? {});
+/** @param {string} zone */
+const fields = (zone) => rotaFields(operation("POST", ROTAS)?.body?.properties ?? {}, zone);
 
 /** @param {(id: string) => void} done */
 export function makeRota(done) {
   const save = async (/** @type {Record<string, any>} */ given) => done((await saveRota(given, undefined, (rota) => post(ROTAS, rota))).data[0].id);
   const request = (/** @type {Record<string, any>} */ given) => saveRota(given, undefined, async (body) => ({ method: "POST", path: ROTAS, body }));
-  ask(t("New rota"), { properties: fields(), required: ["id"] }, save, { value: toForm({ timezone: ownZone() }), button: t("Save"), request });
+  ask(t("New rota"), { properties: fields(siteZone()), required: ["id"] }, save, { value: toForm({ timezone: siteZone() }), button: t("Save"), request });
 }
 
 /** @param {string} id @param {() => void} done */
@@ -42,7 +43,7 @@ export async function editRota(id, done) {
   };
   const request = (/** @type {Record<string, any>} */ given) =>
     saveRota(given, edited.data.timezone ?? "UTC", async (body) => ({ method: "PUT", path: placeOf(ROTA, id), body }));
-  const { id: _, ...properties } = fields();
+  const { id: _, ...properties } = fields(edited.data.timezone ?? "UTC");
   ask(`${t("Edit")}: ${rotaName(id)}`, { properties }, save, { edited, button: t("Save"), request });
 }
 

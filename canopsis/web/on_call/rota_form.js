@@ -3,7 +3,7 @@ import { Problem } from "../base/api.js";
 import { dayOf } from "../base/days.js";
 import { resolved } from "../base/document.js";
 import { t } from "../base/text.js";
-import { ownZone, zones } from "../base/zones.js";
+import { localTime, siteZone, zones } from "../base/zones.js";
 import { HolidaysInput } from "../forms/holidays.js";
 import { HoursInput } from "../forms/hours.js";
 
@@ -14,19 +14,21 @@ import { HoursInput } from "../forms/hours.js";
 const OWN_FIELDS = ["members", "start", "every", "hours", "turns"];
 const RARE_FIELDS = { title: "More options", shownWith: ["stop"] };
 
-/** Returns last Monday at 09:00, so that a new layer has somebody at once. */
-function defaultStart() {
-  const now = new Date();
+/**
+ * Returns last Monday at 09:00 as a local time, so that a new layer has somebody at once.
+ * @param {string} zone
+ */
+export function lastHandover(zone) {
+  const now = new Date(localTime(Date.now(), zone));
   const monday = dayOf(now, -((now.getDay() + 6) % 7));
-  const start = new Date(`${monday.name}T09:00`);
-  return (start <= now ? start : new Date(`${dayOf(start, -7).name}T09:00`)).toISOString();
+  return `${new Date(`${monday.name}T09:00`) <= now ? monday.name : dayOf(now, -7).name}T09:00`;
 }
 
 /**
  * Returns the fields of the form. Overrides are not among them, so saving keeps them all.
- * @param {Record<string, Schema>} properties those of the API's rota
+ * @param {Record<string, Schema>} properties those of the API's rota @param {string} zone that of a new layer
  */
-export function rotaFields({ id, name, description, layers, holidays, announce }) {
+export function rotaFields({ id, name, description, layers, holidays, announce }, zone) {
   const layer = resolved(layers.items).properties;
   const turnLabels = new Map([
     ["covered", t("Only turns within the hours")],
@@ -39,8 +41,8 @@ export function rotaFields({ id, name, description, layers, holidays, announce }
       description: t("In the order of their turns. A change does not interrupt the running turn."),
       "x-addresses": "turns",
     },
-    start: { ...layer.start, default: defaultStart(), "x-zoned": true },
-    timezone: { ...layer.timezone, description: "", enum: zones(), format: "x-zone" },
+    start: { ...layer.start, default: lastHandover(zone), "x-zoned": true },
+    timezone: { ...layer.timezone, description: "", enum: zones(), format: "x-zone", "x-proposed": zone },
     every: layer.every,
     hours: { ...layer.hours, "x-control": HoursInput },
     turns: { ...layer.turns, "x-labels": turnLabels },
@@ -80,7 +82,7 @@ export function toForm(rota) {
  * @param {Item} given @param {string | undefined} storedZone @param {(rota: Item) => Promise<any>} send
  */
 export async function saveRota({ layers = [], ...rota }, storedZone, send) {
-  const [first = { timezone: storedZone ?? ownZone() }] = layers;
+  const [first = { timezone: storedZone ?? siteZone() }] = layers;
   if (layers.length > 1 || first.name || first.stop || first.shadow)
     return send({ ...rota, timezone: storedZone ?? first.timezone, layers });
   try {

@@ -1,31 +1,23 @@
 /** Adds people, and puts them in a new or an existing rota, in one form. */
 import { call, get, Problem, post } from "../base/api.js";
-import { dayOf } from "../base/days.js";
 import { loadDirectory, unusedId } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
-import { localTime, ownZone } from "../base/zones.js";
+import { siteZone, zones } from "../base/zones.js";
+import { lastHandover } from "../on_call/rota_form.js";
 import { say } from "../ui/toast.js";
 import { askWithLogins, makePassword } from "./logins.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {import("./logins.js").Login} Login */
 
-const HANDOVER_HOUR = 9;
 const MAIL_ADDRESS = /^[^\s@]+@[^\s@]+$/;
 const ROTA = "/api/v1/rotas/{rule_id}";
 
 /** The choices for the rota that are not an id. An id has no colon. */
 const NEW_ROTA = "rota:new";
 const NO_ROTA = "rota:none";
-
-/** Returns the last Monday at 09:00, so that the first person is on call now. */
-function lastHandover() {
-  const shifted = new Date(Date.now() - HANDOVER_HOUR * 3_600_000);
-  const monday = dayOf(shifted, -((shifted.getDay() + 6) % 7)).date;
-  return localTime(monday.setHours(HANDOVER_HOUR));
-}
 
 /**
  * Adds the people who are not in the list yet, and returns the ids of all.
@@ -64,17 +56,17 @@ async function addToRota(choice, ids) {
   const layer = layerIndex ? rota.layers[Number(layerIndex)] : rota;
   const before = layer.members ?? [];
   layer.members = [...before, ...ids.filter((id) => !before.includes(id))];
-  const body = layerIndex ? { layers: rota.layers } : { members: rota.members, ...(!rota.start && { start: lastHandover() }) };
+  const body = layerIndex ? { layers: rota.layers } : { members: rota.members, ...(!rota.start && { start: lastHandover(rota.timezone ?? "UTC") }) };
   await call("PATCH", path, { body, headers: { "If-Match": etag } });
 }
 
 /** @param {Item} given @param {Login[]} logins */
-async function save({ known = [], people = [], withLogins = false, rota = NEW_ROTA }, logins) {
+async function save({ known = [], people = [], withLogins = false, rota = NEW_ROTA, timezone = siteZone() }, logins) {
   const members = [...new Set([...known, ...(await addPeople(people, withLogins, logins))])];
   if (!members.length) throw new Problem(0, { field: "people", detail: t("Add at least one person.") });
   if (rota === NEW_ROTA) {
     const { rotas } = await loadDirectory();
-    await post("/api/v1/rotas", { id: unusedId("operations", rotas), members, start: lastHandover(), timezone: ownZone() });
+    await post("/api/v1/rotas", { id: unusedId("operations", rotas), members, start: lastHandover(timezone), timezone });
   } else if (rota !== NO_ROTA) await addToRota(rota, members);
 }
 
@@ -116,6 +108,7 @@ export async function askForPeople(changed) {
     ...(rotas.length > 0 && { rota: rotaField(rotas) }),
     ...((contacts.length > 0 || users.some((user) => user.mail)) && { known }),
     people,
+    timezone: { type: "string", title: "Time zone of a new rota", enum: zones(), format: "x-zone", "x-proposed": siteZone() },
     ...(may(operation("POST", "/api/v1/users")) && { withLogins }),
   };
   // An attempt that fails halfway has created some logins, whose passwords must still be shown.

@@ -1,6 +1,7 @@
 """Edits of rotas and teams through the API and configuration files, and what the API says about stand-ins."""
 
 import pytest
+from msgspec import structs
 
 from canopsis.core.notifications.recipients.directory import KINDS, Directory
 from canopsis.runtime.context import StoreContext
@@ -96,3 +97,33 @@ def test_a_stand_in_who_is_away_or_disabled_is_not_listed_as_standing_in(site, s
     listed = [item for item in site.data("GET", "/absences") if item["replacement"] == "d"]
     listed += [item for item in site.data("GET", "/rotas/ops/overrides") if item["contact"] == "d"]
     assert {item.get("unavailable") for item in listed} == {state}
+
+
+def test_somebody_who_loses_their_last_role_leaves_their_turn_to_the_next(site, db):
+    users.save(db, users.User(name="a", roles=["operator"]))
+    users.change(db, "a", lambda user: structs.replace(user, roles=[]))
+    assert turns(site).startswith("b")
+
+
+def test_a_rota_that_costs_too_much_work_is_rejected(site):
+    def layer(number):
+        hours = [f"{hour:02}:{number:02}-{hour:02}:{number + 2:02}" for hour in range(20)]
+        return {"members": ["a", "b"], "start": OPS["start"], "every": "1h", "hours": hours, "timezone": "Asia/Tokyo"}
+
+    response = site.call("PUT", "/rotas/busy", {"layers": [layer(number) for number in range(20)]}, "admin")
+    assert (response.status, b"can change too often" in response.data) == (400, True)
+    site.data("PUT", "/rotas/busy", {"layers": [layer(0), layer(30)]}, "admin")
+
+
+def test_a_new_rota_takes_the_zone_of_the_site_and_keeps_it_when_that_changes(site):
+    def set_zone(zone):
+        apply(site, {"kind": "notification-settings", "id": "default", "timezone": zone})
+
+    set_zone("Asia/Tokyo")
+    apply(site, OPS | {"id": "new"})
+    set_zone("Europe/Paris")
+    assert apply(site, OPS, OPS | {"id": "new"}) == []
+    assert [site.data("GET", f"/rotas/{name}")[0].get("timezone", "UTC") for name in ("ops", "new")] == [
+        "UTC",
+        "Asia/Tokyo",
+    ]

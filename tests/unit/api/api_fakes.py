@@ -23,6 +23,7 @@ from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
 from canopsis.core.role import BUILT_IN_ROLES, RESERVED_ROLES, Role
+from canopsis.core.schedules.site_zone import SiteZone
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import (
     alarms,
@@ -37,6 +38,7 @@ from canopsis.store import (
     notifications,
     people,
     rules,
+    site_zone,
     source_health,
     source_mappings,
     views,
@@ -185,6 +187,7 @@ class FakeDatabase:
             users.note_key: lambda *_use: None,
             key_sources.add: lambda _sha256, _source_id: None,
             tools.claim_sources: lambda _tool, source_ids, _scope: set(source_ids),
+            site_zone.read: lambda: SiteZone(has_used_utc=True),
             key_sources.find: lambda _sha256: None,
             accounts.listing: page,
             accounts.keys: page,

@@ -30,8 +30,8 @@ def test_a_recovery_ends_an_alert_unless_it_is_about_an_earlier_start(start, sta
     assert alarm_after(report(2, 0, start=-10), report(0, 5, start=start)).state == state
 
 
-def test_an_alert_without_a_start_is_ended_by_another_member_of_the_cluster():
-    assert alarm_after(report(2, 0, start=None), report(0, 5, start=None, source="am2")).state == 0
+def test_an_alert_without_a_start_is_not_ended_by_another_source():
+    assert alarm_after(report(2, 0, start=None), report(0, 5, start=None, source="am2")).state == 2
 
 
 @pytest.mark.parametrize(("delay", "state"), [(299, 0), (300, 2)])

@@ -6,7 +6,7 @@ from canopsis.core.dry_run.draft import ConfigDraft
 from canopsis.core.replay.comparison import compare
 from canopsis.core.replay.playback import PlayedPage
 from canopsis.core.replay.report import MAX_PAGES_OF_PROBLEM, ReplayLoad
-from canopsis.core.reports.report_settings import DEFAULT_SETTINGS
+from canopsis.core.reports.report_settings import default_settings
 from canopsis.core.schedules.schedule import Period
 from tests.support.replay import build_stored
 from tests.unit.core.replay.past import DAY, HOUR, PEOPLE, RULE, START, build_alarm, build_draft, format_time, play
@@ -21,7 +21,7 @@ def replay(draft, *, rule=RULE, alarms=None, sent=(), span=(0, DAY)):
     """Replay a draft. By default, the past is one alarm that lasts an hour."""
     stored, alarms = build_stored(*PEOPLE, CHAT, rule, since=START), alarms or [build_alarm()]
     before, after = play(stored.unchanged, alarms), play(stored.with_draft(draft), alarms)
-    return compare(before, after, sent=sent, span=Period(START + span[0], START + span[1]), settings=DEFAULT_SETTINGS)
+    return compare(before, after, sent=sent, span=Period(START + span[0], START + span[1]), settings=default_settings())
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shift_record import build_version
 from canopsis.core.reports.activity import Page, sum_events, sum_on_call, sum_pages, time_of_day
-from canopsis.core.reports.report_settings import DEFAULT_SETTINGS, ReportSettings
+from canopsis.core.reports.report_settings import ReportSettings, default_settings
 from canopsis.core.reports.subjects import EVERYTHING
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
@@ -25,7 +25,9 @@ def at(clock):
 def summed(*pages, since="00:00", contacts=(ANN,)):
     sent_pages = [Page(at(clock), destination, "", [{"entity_id": "component:db"}]) for clock, destination in pages]
     by_id = {contact.id: contact for contact in contacts}
-    return sum_pages(sent_pages, at(since), contacts=by_id, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)[EVERYTHING]
+    return sum_pages(sent_pages, at(since), contacts=by_id, receivers=RECEIVERS, settings=default_settings())[
+        EVERYTHING
+    ]
 
 
 def test_sms_and_push_within_a_minute_are_one_interruption_and_mail_is_none():
@@ -80,7 +82,7 @@ def test_events_count_for_each_site_and_business_service_of_their_entity():
 
 def test_a_digest_counts_as_one_page_for_each_alert_name_in_it():
     alerts = [{"entity_id": "a", "alert_names": ["Disk"]}, {"entity_id": "b", "alert_names": ["Disk", "Load"]}]
-    sums = sum_pages([Page(0, "sms", "", alerts)], 0, contacts={}, receivers=RECEIVERS, settings=DEFAULT_SETTINGS)
+    sums = sum_pages([Page(0, "sms", "", alerts)], 0, contacts={}, receivers=RECEIVERS, settings=default_settings())
     assert sums[EVERYTHING].pages_by_name == {"Disk": 1, "Load": 1}
 
 

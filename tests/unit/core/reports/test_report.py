@@ -5,7 +5,7 @@ import pytest
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.reports.report import Coverage, ReportRequest, SlaResult, build_report, build_workloads
 from canopsis.core.reports.report_schedule import ReportSchedule
-from canopsis.core.reports.report_settings import DEFAULT_SETTINGS, ReportSettings
+from canopsis.core.reports.report_settings import ReportSettings, default_settings
 from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.subjects import EVERYTHING, Subject
 from canopsis.core.reports.sums import PersonSums, Sums
@@ -28,7 +28,7 @@ def report(period="2026-06", *, team="", hidden="", sla=(), **coverage):
     request = ReportRequest(
         period=CalendarPeriod.named(period),
         subject=Subject.chosen(team=team, site="", business_service=""),
-        settings=DEFAULT_SETTINGS,
+        settings=default_settings(),
         now=JULY,
         is_visible=lambda entity_id: entity_id != hidden,
     )
@@ -142,7 +142,7 @@ def test_a_schedule_mails_the_last_period_that_has_ended_in_its_zone(every, name
 
 def test_changing_report_settings_invalidates_stored_summaries():
     by_city = ReportSettings(id="default", site_info="city")
-    assert len({settings.fingerprint for settings in (DEFAULT_SETTINGS, PARIS, by_city)}) == 3
+    assert len({settings.fingerprint for settings in (default_settings(), PARIS, by_city)}) == 3
 
 
 def test_a_report_has_no_trends_before_anything_is_counted():
