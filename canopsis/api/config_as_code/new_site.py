@@ -5,6 +5,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Concatenate, cast
 
+from flask import Flask
+
 from canopsis.api.app import RESOURCES
 from canopsis.api.auth import Identity
 from canopsis.api.backend.interfaces import Backend, Broker, Database
@@ -44,7 +46,9 @@ def plan_on_new_site(items: Sequence[Item], now: float) -> Planner:
     )
     masked = [resolve_references(item, lambda *_reference: MASK).document for item in items]
     by_name = {name: _accepting_masks(section) for name, section in sections().items()}
-    return Planner(call, DesiredConfig(items=masked), by_name=by_name)
+    # Some checks look at the method of the request.
+    with Flask(__name__).test_request_context(method="POST"):
+        return Planner(call, DesiredConfig(items=masked), by_name=by_name)
 
 
 def _accepting_masks(section: Section) -> Section:
