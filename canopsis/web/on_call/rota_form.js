@@ -1,9 +1,9 @@
 /** The form of a rota. It shows the rota's own members as its first layer. */
 import { Problem } from "../base/api.js";
-import { dayOf } from "../base/days.js";
 import { resolved } from "../base/document.js";
+import { lastHandover } from "../base/handover.js";
 import { t } from "../base/text.js";
-import { localTime, siteZone, zones } from "../base/zones.js";
+import { siteZone, zones } from "../base/zones.js";
 import { HolidaysInput } from "../forms/holidays.js";
 import { HoursInput } from "../forms/hours.js";
 
@@ -13,16 +13,6 @@ import { HoursInput } from "../forms/hours.js";
 /** The fields of a layer that a rota can also have itself. */
 const OWN_FIELDS = ["members", "start", "every", "hours", "turns"];
 const RARE_FIELDS = { title: "More options", shownWith: ["stop"] };
-
-/**
- * Returns last Monday at 09:00 as a local time, so that a new layer has somebody at once.
- * @param {string} zone
- */
-export function lastHandover(zone) {
-  const now = new Date(localTime(Date.now(), zone));
-  const monday = dayOf(now, -((now.getDay() + 6) % 7));
-  return `${new Date(`${monday.name}T09:00`) <= now ? monday.name : dayOf(now, -7).name}T09:00`;
-}
 
 /**
  * Returns the fields of the form. Overrides are not among them, so saving keeps them all.

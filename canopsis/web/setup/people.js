@@ -2,10 +2,10 @@
 import { call, get, Problem, post } from "../base/api.js";
 import { loadDirectory, unusedId } from "../base/directory.js";
 import { operation, placeOf } from "../base/document.js";
+import { lastHandover } from "../base/handover.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { siteZone, zones } from "../base/zones.js";
-import { lastHandover } from "../on_call/rota_form.js";
 import { say } from "../ui/toast.js";
 import { askWithLogins, makePassword } from "./logins.js";
 
@@ -56,7 +56,9 @@ async function addToRota(choice, ids) {
   const layer = layerIndex ? rota.layers[Number(layerIndex)] : rota;
   const before = layer.members ?? [];
   layer.members = [...before, ...ids.filter((id) => !before.includes(id))];
-  const body = layerIndex ? { layers: rota.layers } : { members: rota.members, ...(!rota.start && { start: lastHandover(rota.timezone ?? "UTC") }) };
+  const body = layerIndex
+    ? { layers: rota.layers }
+    : { members: rota.members, ...(!rota.start && { start: lastHandover(rota.timezone ?? "UTC") }) };
   await call("PATCH", path, { body, headers: { "If-Match": etag } });
 }
 
