@@ -119,7 +119,7 @@ bring_python() {
 }
 
 bring_servers() {
-    local packages=(actionlint biome)
+    local packages=(actionlint)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
     if wants_beyond_quick servers || wants_beyond_quick console || wants_beyond_quick site; then
         packages+=("${THIRD_PARTY[@]}")

@@ -4,8 +4,7 @@ import re
 import shutil
 import subprocess
 
-from tests.support.checkout import ROOT
-from tests.support.servers import locate
+from tests.support.checkout import BIOME, ROOT
 
 WEB = ROOT / "canopsis" / "web"
 IMPORT = re.compile(r'(?:from |import[ (])"(\.[^"]+)"')
@@ -35,6 +34,6 @@ def test_console_folders_import_only_lower_folders():
 def test_console_files_do_not_import_each_other_in_a_circle(tmp_path):
     # In the checkout, biome.jsonc would leave out the older files.
     shutil.copytree(WEB, tmp_path / "web", ignore=shutil.ignore_patterns("vendor"))
-    command = [locate("biome", "bin/biome"), "lint", "--only=suspicious/noImportCycles", "--error-on-warnings", "web"]
+    command = [*BIOME, "lint", "--only=suspicious/noImportCycles", "--error-on-warnings", "web"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr

@@ -7,7 +7,7 @@ import pytest
 from tests.release.results import cache_result
 from tests.release.run import build_result, find_jobs
 from tests.release.units import ROLE_LINT
-from tests.support.checkout import files, run, shell_files
+from tests.support.checkout import BIOME, files, run, shell_files
 from tests.support.servers import locate
 
 
@@ -17,7 +17,7 @@ def test_python_code_passes_ruff_lint_and_format_checks(arguments):
 
 
 def test_console_code_passes_biome():
-    run(str(locate("biome", "bin/biome")), "ci", "--error-on-warnings")
+    run(*BIOME, "ci", "--error-on-warnings")
 
 
 @pytest.mark.main_path

@@ -14,6 +14,8 @@ CACHE = Path(os.environ.get("CANOPSIS_TEST_CACHE") or Path.home() / ".cache/cano
 
 _SHEBANG = re.compile(rb"#!.*\b(ba)?sh\b")
 
+BIOME = ("npx", "--yes", "@biomejs/biome@2.6.13")
+
 
 def git(*arguments):
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False).stdout

@@ -13,10 +13,12 @@ const SIZE_OF_VALUE = 16;
 
 /** @type {Promise<unknown> | null} */
 let loading = null;
+/** @type {typeof import("../vendor/yaml.js")} */
+let yaml;
 
 /** Begins to load what reads YAML: somebody is about to write some. */
 export function expectYaml() {
-  loading ??= import("../vendor/yaml.js").catch(() => (loading = null));
+  loading ??= import("../vendor/yaml.js").then((module) => (yaml = module), () => (loading = null));
 }
 
 /** Waits for what reads YAML, where somebody may have written some. */
@@ -29,7 +31,7 @@ export const write = (value) => JSON.stringify(value, null, 2);
  * Returns the value that a text is. Throws Problem, which names `field`.
  * @param {string} text @param {string} field
  */
-export const parse = (text, field) => read(text, field, (value) => value, () => expand(globalThis.jsyaml.load(text, { schema: schema() }), chooseDecimals(field, "numbers"), { size: text.length * SIZE_OF_VALUE }));
+export const parse = (text, field) => read(text, field, (value) => value, () => expand(yaml.loadAll(text, { schema: schema() }).length ? yaml.load(text, { schema: schema() }) : undefined, chooseDecimals(field, "numbers"), { size: text.length * SIZE_OF_VALUE }));
 
 /**
  * Returns the documents of a file of the configuration, as the commands read it. Throws Problem, which names `field`.
@@ -37,7 +39,7 @@ export const parse = (text, field) => read(text, field, (value) => value, () => 
  */
 export const parseAll = (text, field) => read(text, field, (value) => [value], () => {
   const written = { size: text.length * SIZE_OF_VALUE };
-  const documents = globalThis.jsyaml.loadAll(text, null, { schema: schema() }).filter((document) => document !== null && document !== undefined);
+  const documents = yaml.loadAll(text, { schema: schema() }).filter((document) => document !== null && document !== undefined);
   return documents.map((document) => expand(document, document.kind === "table" ? "keep_spelling" : "numbers", written));
 });
 
@@ -48,13 +50,14 @@ function read(text, field, ofJson, ofYaml) {
   try {
     return ofJson(JSON.parse(text));
   } catch (error) {
-    if (!globalThis.jsyaml) throw new Problem(0, { field, detail: /** @type {Error} */ (error).message });
+    if (!yaml) throw new Problem(0, { field, detail: /** @type {Error} */ (error).message });
   }
   try {
     return ofYaml();
   } catch (error) {
-    const { reason, mark } = /** @type {{reason: string, mark?: {line: number}}} */ (error);
-    throw new Problem(0, { field, detail: t("Line {line} is not valid YAML or JSON: {why}", { line: (mark?.line ?? 0) + 1, why: reason }) });
+    const { message, reason = message, mark } = /** @type {{message: string, reason?: string, mark?: {line: number}}} */ (error);
+    const why = reason === "deficient indentation" ? t("it continues the line above, so indent it further") : reason;
+    throw new Problem(0, { field, detail: t("Line {line} is not valid YAML or JSON: {why}", { line: (mark?.line ?? 0) + 1, why }) });
   }
 }
 
@@ -86,7 +89,7 @@ function chooseDecimals(key, inherited) {
  */
 function expand(value, decimals, written) {
   written.size -= SIZE_OF_VALUE + (typeof value === "string" ? value.length : 0);
-  if (written.size < -MAX_ALIASED_SIZE) throw new globalThis.jsyaml.YAMLException(t("its aliases (*name) expand to more than 16 MiB"));
+  if (written.size < -MAX_ALIASED_SIZE) throw new Error(t("its aliases (*name) expand to more than 16 MiB"));
   if (value instanceof Decimal) {
     const number = Number(value.text);
     const keepsSpelling = [`${number}`, `${number}.0`].includes(value.text);
@@ -98,8 +101,9 @@ function expand(value, decimals, written) {
 }
 
 function schema() {
-  const { Type, FAILSAFE_SCHEMA, types } = globalThis.jsyaml;
-  const integer = new Type("tag:yaml.org,2002:int", { kind: "scalar", resolve: (text) => INTEGER.test(text), construct: (text) => (Number.isSafeInteger(Number(text)) ? Number(text) : new Decimal(text)) });
-  const decimal = new Type("tag:yaml.org,2002:float", { kind: "scalar", resolve: (text) => NUMBER.test(text), construct: (text) => new Decimal(text) });
-  return FAILSAFE_SCHEMA.extend({ implicit: [types.null, types.bool, integer, decimal, types.merge] });
+  /** @param {string} name @param {RegExp} form @param {(text: string) => unknown} convert */
+  const tag = (name, form, convert) => yaml.defineScalarTag(`tag:yaml.org,2002:${name}`, { implicit: true, resolve: (text) => (form.test(text) ? convert(text) : yaml.NOT_RESOLVED), identify: () => false });
+  const integer = tag("int", INTEGER, (text) => (Number.isSafeInteger(Number(text)) ? Number(text) : new Decimal(text)));
+  const decimal = tag("float", NUMBER, (text) => new Decimal(text));
+  return yaml.FAILSAFE_SCHEMA.withTags(yaml.nullCoreTag, yaml.boolCoreTag, integer, decimal, yaml.mergeTag, yaml.legacyMapTag);
 }

@@ -46,6 +46,7 @@ def test_openapi_python_client(client, shell, tmp_path):
 
 def test_openapi_typescript(client, shell, tmp_path):
     shutil.copy(FOLDER / "generated_typescript_tasks.mts", tmp_path / "tasks.mts")
+    # openapi-typescript needs the compiler API of TypeScript 5.
     packages = "openapi-typescript@7.13.0 openapi-fetch@0.17.0 typescript@5.9.3"
     shell(f"npm install --ignore-scripts --no-audit --no-fund --prefix . {packages}")
     _version, *messages = shell(DOWNLOAD + GENERATE_TYPESCRIPT).strip().splitlines()
