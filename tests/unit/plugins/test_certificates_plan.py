@@ -95,7 +95,10 @@ def test_name_matching_ignores_case_and_supports_wildcards(names, asked, missing
         (replace(GOOD, begins=NOW + timedelta(1)), "tls_certificate is not valid before 2026-03-02"),
         (replace(GOOD, ends=NOW), "tls_certificate expired on 2026-03-01"),
         (replace(GOOD, names=frozenset({"n1"})), "tls_certificate does not name 10.0.0.1"),
-        (replace(GOOD, issuer=""), "the chain in tls_certificate does not end at a certificate in tls_ca_file"),
+        (
+            replace(GOOD, issuer=""),
+            "the chain in tls_certificate does not end at a certificate in tls_ca_file, which must hold the root CA",
+        ),
     ],
 )
 def test_each_defect_of_a_supplied_certificate_is_reported(leaf, problem):
