@@ -157,8 +157,7 @@ class Dispatcher:
                 continue
             alarm = result.alarms[entry.alarm_id]
             snapshot = self._failed.attempt(f"message about alarm {alarm.id}", message.build_snapshot, alarm)
-            if snapshot is None:
-                continue
+            snapshot = snapshot or message.build_plain_snapshot(alarm)
             if alarm.open and snapshot["followers"] is not None and "behind" not in snapshot:
                 if alarm.id not in listed_followers:
                     listed_followers[alarm.id] = ctx.ask(alarms.first_followers, alarm.id, MAX_LISTED)

@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from canopsis.core.notifications.paging import rounds
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.runtime import failed_items
 from canopsis.store import alarms, change_feed, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
@@ -419,3 +420,10 @@ def test_an_alarm_whose_notification_processing_raised_is_paged_on_retry(site, m
     site.check(2, "db")
     assert site.run(10) == ["first db opened"]
     assert site.run(MINUTE, step=10) == ["first web opened"]
+
+
+def test_a_page_whose_content_cannot_be_built_goes_out_without_it_and_escalates(site, monkeypatch):
+    monkeypatch.setattr(OutgoingMessage, "build_snapshot", Mock(side_effect=ZeroDivisionError))
+    site.rule(escalate=TO_SECOND)
+    site.check(2)
+    assert site.run(11 * MINUTE, step=30) == ["first web/disk opened", "second web/disk escalation"]

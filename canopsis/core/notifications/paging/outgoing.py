@@ -22,6 +22,17 @@ from canopsis.core.status import WEIGHTS
 from canopsis.core.subject import entity_label, names_in
 
 _ENDING_STEPS = {"acknowledged": "ackremove", "snoozed": "unsnooze", "cancelled": "uncancel"}
+_PLAIN_FIELDS = (
+    "entity_id",
+    "connector",
+    "connector_name",
+    "component",
+    "resource",
+    "open",
+    "state",
+    "created",
+    "output",
+)
 
 
 class RelatedAlarm(NamedTuple):
@@ -87,6 +98,14 @@ class OutgoingMessage:
             snapshot["behind"] = list(islice(self._list_related(), MAX_LISTED))
         change = {"kind": kind, "event_id": entry.event_id, "timestamp": entry.at, "steps": steps}
         return with_context(snapshot | change | {"people": list(self.people)}, context)
+
+    def build_plain_snapshot(self, alarm: Alarm) -> dict[str, Any]:
+        """Return what a message needs at least. It stands in if ``build_snapshot`` fails, so that no page is lost."""
+        entry = self.entry
+        shown = {name: getattr(alarm, name) for name in _PLAIN_FIELDS}
+        kind = OPENED if OPENED in entry.happened else "resolved" if RESOLVED in entry.happened else "changed"
+        change = {"kind": kind, "event_id": entry.event_id, "timestamp": entry.at, "steps": []}
+        return with_context(shown | change | {"alarm_id": alarm.id, "followers": None}, self.context)
 
     def _with_group(self, alarm: Alarm) -> Alarm:
         """Return the alarm with the group that the message is about, which grouping may not have counted yet."""
