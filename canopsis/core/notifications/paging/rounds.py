@@ -20,6 +20,7 @@ from canopsis.core.notifications.paging.escalation import MIN_DELIVERY_WAIT
 from canopsis.core.notifications.paging.group import Holds, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
+from canopsis.core.notifications.paging.problems import HISTORY_AFTER
 from canopsis.core.notifications.paging.recording import Recorder
 from canopsis.core.notifications.paging.tracker import Tracker
 from canopsis.core.notifications.paging.waits import has_ended_in_repair
@@ -149,7 +150,9 @@ class Pager:
             self._collect(alarm_ids, decision, result)
         if self._is_sweeping and not self.tracker.is_sweeping:
             self._is_sweeping = False
-            result.settled_until = None if decider.has_failed else self._swept_at - SETTLING_TIME
+            # An alarm that could not be evaluated may still be owed a report, for as long as any is sent.
+            lag = HISTORY_AFTER if decider.has_failed else SETTLING_TIME
+            result.settled_until = max(holds.settled_until, self._swept_at - lag)
         return result
 
     def _screen(self, parts: list[set[str]], decider: _Decider, recorder: Recorder) -> Iterator[Decision]:
@@ -341,10 +344,18 @@ class _Decider:
             if (decision := self.decide(group, entries, holds)) is not None:
                 decided.append((group, decision))
             elif len(group) > 1:
-                # Whatever is wrong with one alarm must not keep the others of its group from being paged.
-                singles = (({name}, self.decide({name}, entries, holds)) for name in sorted(group))
-                decided += [(single, decision) for single, decision in singles if decision is not None]
+                decided += self._decide_without_damaged(group, entries, holds)
         return decided
+
+    def _decide_without_damaged(
+        self, group: set[str], entries: Mapping[str, Sequence[LogEntry]], holds: Holds
+    ) -> list[tuple[set[str], Decision]]:
+        """Whatever is wrong with one alarm must not keep the others of its group from being paged."""
+        singles = {name: decision for name in sorted(group) if (decision := self.decide({name}, entries, holds))}
+        healthy = set(singles)
+        if 1 < len(healthy) < len(group) and (decision := self.decide(healthy, entries, holds)):
+            return [(healthy, decision)]
+        return [({name}, decision) for name, decision in singles.items()]
 
     def _is_recent(self, alarm: TrackedAlarm) -> bool:
         return alarm.changed_at + RECOVERY_TIME > self._holds.settled_until
@@ -354,7 +365,9 @@ class _Decider:
         history_ids = entries.keys() & {name for alarm in alarms for name in (alarm.id, alarm.history.id)}
         log = [entry for history_id in history_ids for entry in entries[history_id]]
         run = partial(decide, alarms, log, rules=self._rules, directory=self._directory, holds=holds, now=self._now)
-        decision: Decision | None = self._pager.attempt(f"notifications of alarm {alarms[0].id}", run)
+        # An item that has failed is set aside by its name, so a group must not share that with its first alarm.
+        related = f" and {len(alarms) - 1} related" if len(alarms) > 1 else ""
+        decision: Decision | None = self._pager.attempt(f"notifications of alarm {alarms[0].id}{related}", run)
         if decision is None:
             self.has_failed = True
             self._tracker.wake_at(alarms[0].id, self._now + RETRY_AFTER)

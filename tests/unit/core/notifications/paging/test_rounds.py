@@ -1,17 +1,13 @@
 """An alarm whose evaluation raises an error does not stop the paging of others."""
 
-from contextlib import suppress
-
+import pytest
 from msgspec import structs
 
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.rounds import RETRY_AFTER
+from canopsis.core.notifications.rule import DEFAULT_RULE
+from canopsis.runtime.failed_items import FailedItems
 from tests.unit.core.notifications.paging.site import Site, rule
-
-
-def skip_on_error(_item, work):
-    with suppress(LookupError):
-        return work()
-    return None
 
 
 def damage_history(alarm):
@@ -21,19 +17,30 @@ def damage_history(alarm):
     alarm.paging = structs.replace(alarm.paging, alerts=(structs.replace(alert, spans=spans),))
 
 
-def test_a_damaged_follower_does_not_keep_its_cause_from_being_paged():
+@pytest.mark.parametrize(("damaged", "pages"), [("a", ["sw"]), ("b", ["sw"]), ("c", ["sw"]), ("sw", ["a", "b", "c"])])
+def test_a_damaged_alarm_does_not_change_the_pages_of_the_rest_of_its_group(damaged, pages):
     site = Site(rule(after=0))
-    site.pager.attempt = skip_on_error
+    site.pager.attempt = FailedItems().attempt
     with site.sender_down():
         site.check("sw")
-        site.check(parent="sw")
-        damage_history(site.alarm)
-    assert site.wait(0) == ["sw opened > pager"]
+        for name in "abc":
+            site.check(name, parent="sw")
+        damage_history(site.alarms[damaged])
+    assert sorted(site.wait(600)) == [f"{name} opened > pager" for name in pages]
+
+
+def test_a_page_can_be_written_from_its_plain_snapshot():
+    site = Site(rule(after=0))
+    site.check(output="The disk is full")
+    [(entry, _)] = site.messages
+    message = DEFAULT_RULE.message(entry.id, OutgoingMessage(entry).build_plain_snapshot(site.alarm))
+    assert (message.subject, message.needs_attention) == ("CRITICAL a: The disk is full", True)
+    assert "The disk is full" in message.text
 
 
 def test_an_evaluation_that_failed_is_repeated_within_seconds():
     site = Site(rule(after=0))
     site.pager.attempt = lambda _item, _work: None
     assert site.check() == []
-    site.pager.attempt = skip_on_error
+    site.pager.attempt = FailedItems().attempt
     assert site.wait(RETRY_AFTER) == ["a opened > pager"]
