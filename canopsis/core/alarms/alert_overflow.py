@@ -10,6 +10,7 @@ from msgspec import structs
 
 from canopsis.base.hashing import blake2b
 from canopsis.core.alarms.alarm import Alert, AlertOverflow
+from canopsis.core.alarms.alerts import rank_priority
 from canopsis.core.alarms.labels import replica_of
 
 MAX_ALERTS = 250
@@ -20,7 +21,8 @@ MAX_ENTRIES = 500
 MAX_MERGED_BYTES = 5_000_000
 """Once the merged entries reach this number or this size, further alerts are merged by their state alone.
 
-They then lose their team and priority. The size keeps an alarm below MongoDB's limit of 16 MB for a document.
+If their teams differ, they then go to the team of their entity, with the highest of their priorities.
+The size keeps an alarm below MongoDB's limit of 16 MB for a document.
 """
 
 MAX_KEYS = 10_000
@@ -105,6 +107,8 @@ def add_member(alerts: Sequence[Alert], alert: Alert) -> tuple[Alert | None, Ale
     return entry, structs.replace(
         _extend_expiry(entry, alert),
         output=alert.output,
+        team=entry.team if entry.team == alert.team else "",
+        priority=max(entry.priority, alert.priority, key=rank_priority),
         tags=_merge_tags(entry.tags, alert.tags),
         labels=_merge_tags(entry.labels, alert.labels),
         occurrence=entry.occurrence + 1,

@@ -126,7 +126,7 @@ def test_an_alarm_with_too_many_merged_alerts_stops_growing_but_counts_them(monk
     monkeypatch.setattr(alert_overflow, "MAX_ALERTS", 1)
     monkeypatch.setattr(alert_overflow, limit, 1)
     alarm = alarm_after(*(alert(team, 2, 0, team, alert_team=team) for team in "abcdef"))
-    assert [firing.count for firing in alarm.alerts] == [1, 1, 4]
+    assert [(firing.team, firing.count) for firing in alarm.alerts] == [("a", 1), ("b", 1), ("", 4)]
 
 
 def test_merged_alerts_lose_no_tag_however_many_values_it_has(monkeypatch):
