@@ -36,6 +36,9 @@ IDENTITY_FIELDS = ("component", "resource", "entity_id")
 EDITABLE_FIELDS = ("enabled", "team", "owner", "tags", "parents", INFOS)
 """The editable fields of an entity in a request or an import file."""
 
+ADD_TAGS = "add_tags"
+"""The field of an import file for tags that an entity gets beside those that it has."""
+
 Action = Literal["set", "link", "create", "update", "delete", "ensure", "unlink", "release"]
 """What an edit does to an entity.
 
@@ -60,7 +63,7 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
 
 def edit_of(given: Mapping[str, object], action: Action = "set", place: str = "") -> Edit:
     """Parse an entity from a request or an import file into an edit. Raise InputError if it is invalid."""
-    for name in given.keys() - {*IDENTITY_FIELDS, *EDITABLE_FIELDS}:
+    for name in given.keys() - {*IDENTITY_FIELDS, *EDITABLE_FIELDS, ADD_TAGS}:
         allowed = f"the fields {', '.join((*IDENTITY_FIELDS, *EDITABLE_FIELDS))}; put other values in infos"
         raise InputError(name, given[name], allowed, problem="there is no such field")
     entity_id = _resolve_entity_id(*map(given.get, IDENTITY_FIELDS))
@@ -134,6 +137,15 @@ def _tags(field: str, value: object) -> list[str] | None:
     return sorted({*_names(field, value, MAX_TAGS)}) or None
 
 
+def merge_added_tags(given: Facts, stored: Facts) -> Facts:
+    """Return the facts of an edit with ``ADD_TAGS`` turned into the entity's complete tags. Raises InputError."""
+    if ADD_TAGS not in given:
+        return given
+    facts = dict(given)
+    tags = {*(facts.pop(ADD_TAGS) or ()), *((stored | facts).get("tags") or ())}
+    return facts | {"tags": _tags(ADD_TAGS, list(tags))}
+
+
 def _parents(field: str, value: object) -> list[str] | None:
     parents = {name_of(host_named(name)) for name in _names(field, value, MAX_PARENTS)}
     if "" in parents:
@@ -153,6 +165,7 @@ _READERS: Mapping[str, Callable[[str, object], object]] = {
     "team": _optional,
     "owner": _optional,
     "tags": _tags,
+    ADD_TAGS: _tags,
     "parents": _parents,
 }
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.edits import INFO, Edit, Facts, check_count
+from canopsis.core.entities.edits import INFO, Edit, Facts, check_count, merge_added_tags
 from canopsis.core.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
@@ -103,13 +103,14 @@ def _apply_facts(record: Record, edit: Edit, origin: Origin) -> Record:
     others = {name: given for name, given in record.imported.items() if name != origin.name}
     # A complete import resets what it set earlier, unless another import also supplied it.
     stale = (earlier & record.pinned).difference(*others.values()) if origin.whole else frozenset()
-    facts = _without_none(record.facts | dict.fromkeys(stale) | edit.facts)
+    edited = merge_added_tags(edit.facts, record.facts)
+    facts = _without_none(record.facts | dict.fromkeys(stale) | edited)
     changed = _changed_names(record.facts, facts)
     if len(facts) > max(MAX_INFOS, len(record.facts)):
         check_count(facts)
     imported = _restrict_imports(others, facts.keys() - changed)
     if origin.name and edit.action != "release":
-        imported[origin.name] = frozenset(facts.keys() & {*edit.facts, *(() if origin.whole else earlier)})
+        imported[origin.name] = frozenset(facts.keys() & {*edited, *(() if origin.whole else earlier)})
     return Record(facts, (record.pinned | changed).intersection(facts), imported)
 
 

@@ -6,6 +6,7 @@ from datetime import datetime
 from itertools import batched
 from typing import Literal, NamedTuple
 
+from canopsis.core.entities.edits import ADD_TAGS
 from canopsis.core.entities.entity import id_of
 from canopsis.formats.move_in.account import Account, Document, SourceTeam, SourceUser
 from canopsis.formats.move_in.configuration import convert
@@ -147,7 +148,7 @@ def _list_entities(setup: MonitoringSetup, teams: Mapping[Entity, Recipients], f
     for (host, service), recipients in teams.items():
         if service and recipients == teams.get((host, "")):
             continue  # A service inherits the team of its host.
-        facts: Document = {"tags": sorted(tags[host])} if host in tags and not service else {}
+        facts: Document = {ADD_TAGS: sorted(tags[host])} if host in tags and not service else {}
         if team_id := file.team_ids.get(recipients.team_name):
             facts["team"] = team_id
         elif recipients.team_name:

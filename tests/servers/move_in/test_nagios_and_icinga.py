@@ -106,7 +106,7 @@ def assert_teams_are_imported(tool, source, capsys):
     teams = site.get_items("team")
     members = {edit.id: teams[edit.facts["team"]]["members"] for edit in edits}
     assert members == {"component:web1": ["ann"], "resource:web1/mysql": ["bob"], "component:db1": ["ann", "bob"]}
-    assert {edit.id: edit.facts["tags"] for edit in edits if "tags" in edit.facts} == {
+    assert {edit.id: edit.facts["add_tags"] for edit in edits if "add_tags" in edit.facts} == {
         "component:web1": ["hostgroup:linux-servers"]
     }
 

@@ -150,3 +150,9 @@ def test_a_parent_cycle_is_reported_only_if_a_new_link_is_part_of_it():
     assert find_cycle_link(parents, {("d", "e"), ("f", "a")}) == ("d", "e")
     assert find_cycle_link(parents, {("f", "a")}) is None
     assert find_cycle_link({"a": ["a"]}, {("a", "a")}) == ("a", "a")
+
+
+def test_added_tags_leave_those_that_a_host_has():
+    edit = edit_of({"component": "web1", "add_tags": ["hostgroup:linux"]})
+    record = apply_entity_edit(Record({"tags": ["prod"]}), edit, Origin())
+    assert record.facts == {"tags": ["hostgroup:linux", "prod"]}
