@@ -205,6 +205,9 @@ def test_a_high_error_budget_burn_rate_opens_an_alarm(shop):
     shop.report(0, "db1/postgres")
     shop.now += 86_400
     shop.run_for(60)
+    assert "Shop misses its SLA" in shop.open_alarm("shop error budget")["output"]
+    shop.now += 8 * 86_400
+    shop.run_for(60)
     assert shop.open_alarm("shop error budget")["state"] == 0
 
 
