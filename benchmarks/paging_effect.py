@@ -33,7 +33,7 @@ def build_rule(team: int, **changes: object) -> dict[str, Any]:
 
 def build_rota(team: int, **changes: object) -> dict[str, Any]:
     rota = {"members": [f"first{team}", f"second{team}"], "start": "2025-01-06T09:00:00Z", "every": "1d"}
-    return {"kind": "rota", "id": f"t{team}"} | rota | changes
+    return {"kind": "rota", "id": f"t{team}", "timezone": "UTC"} | rota | changes
 
 
 def list_items() -> Iterator[dict[str, Any]]:

@@ -19,7 +19,7 @@ def choose_file(page, parent, content):
 
 
 def test_holidays_are_added_to_those_of_a_rota_and_an_sla(admin, site, canopsis, tmp_path):
-    save(site, "rotas/office", hours=["Mon-Fri"], holidays=["12-25"])
+    save(site, "rotas/office", hours=["Mon-Fri"], holidays=["12-25"], timezone="UTC")
     save(site, "business-services/desk", members=[{"entity": "desk1"}], sla={"target": 99})
     file = tmp_path / "days.csv"
     file.write_text("date\n2137-05-01\n")

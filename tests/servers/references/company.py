@@ -57,7 +57,7 @@ def build_items():
     stand_in = {"contact": "p-gus", "start": _time(-1), "stop": _time(300)}
     has_layers = "layers" in kinds()["rota"].struct.__struct_fields__
     turns = {"members": ["p-chloe", "p-dan"], "start": since}
-    weekend = {"layers": [turns | {"hours": ["Fri-Sun"]}]} if has_layers else {}
+    weekend = {"layers": [turns | {"hours": ["Fri-Sun"], "timezone": "UTC"}]} if has_layers else {}
     by_kind = {
         "mail-server": [{"id": "default", "host": "smtp.invalid", "sender": "canopsis@example.org"}],
         "receiver": [{"id": "c-room", "notifier": "mattermost", "settings": {"url": "https://chat.invalid/hook"}}],

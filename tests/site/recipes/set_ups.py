@@ -469,7 +469,7 @@ def set_up_notifications(reader):
 @page("on-call")
 def set_up_on_call(reader):
     def add_rotas():
-        rota = "{members: [alice], start: '2025-01-06T09:00', hours: ['Mon-Fri 09:00-18:00']}"
+        rota = "{members: [alice], start: '2025-01-06T09:00', hours: ['Mon-Fri 09:00-18:00'], timezone: UTC}"
         apply(reader, SHOP, f"rota: {{days: {rota}, nights: {rota}}}")
 
     def leave_a_gap():
