@@ -38,8 +38,15 @@ export async function askForSettings(title, done) {
   };
   const fields = operation("PUT", itemPath)?.body?.properties ?? {};
   const ownAddress = publicAddress("/console");
+  // An edit of other settings must not give the site the zone of this browser.
+  const proposesZone = !("rev" in settings) || Boolean(settings.timezone);
   const properties = {
-    timezone: { ...fields.timezone, title: "Time zone of the site", enum: zones(), format: "x-zone", "x-proposed": ownZone() },
+    timezone: {
+      ...fields.timezone,
+      title: "Time zone of the site",
+      enum: zones(),
+      ...(proposesZone && { format: "x-zone", "x-proposed": ownZone() }),
+    },
     console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
     fallback: {
       ...fields.fallback,
