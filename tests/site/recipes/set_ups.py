@@ -707,6 +707,7 @@ def set_up_users_and_logins(reader):
     reader.expect("canopsis user ensure alice", typed=PASSWORD)
     reader.expect("canopsis key make alice", before=lambda: reader.run("canopsis user enable alice"))
     reader.expect("canopsis key make am1", before=lambda: reader.run("canopsis tool add am1"))
+    reader.expect("canopsis tool sources am2", before=lambda: reader.run("canopsis tool add am2"))
 
 
 @page("watchdog")
