@@ -1,4 +1,4 @@
-"""Plays a small scenario in the paging simulator. The oracle decides which pages it needs."""
+"""Plays a small scenario in the paging simulator, and checks it against the oracle and the pages that it expects."""
 
 from tests.paging_simulator.generator import PEOPLE, RECEIVERS, TEAMS
 from tests.paging_simulator.oracle import check_day
@@ -33,12 +33,28 @@ def build_day(*operations, hosts=(), **site_fields):
     return Day(0, site, operations)
 
 
-def assert_guarantee_holds(*operations, **site_fields):
+def assert_guarantee_holds(*operations, paged=(), **site_fields):
+    """`paged` has a line such as "07:53 pager sw1" for each page that must be sent, whatever the oracle says."""
     day = build_day(*operations, **site_fields)
     observations = simulate(day)
     violations = check_day(day, observations)
-    assert violations == [], format_timeline(day, observations, violations)
+    missing = [line for line in paged if not was_paged(observations, *line.split())]
+    assert (violations, missing) == ([], []), format_timeline(day, observations, violations)
     return observations
+
+
+def was_paged(observations, minute, destination, entity):
+    """Whether a page or a report named an entity or one of its causes, within five minutes of the given one."""
+    alarms = observations.alarms
+    rows = (row for alarm in alarms.values() if alarm.entity == entity for _, row in alarm.rows)
+    names = {entity, *(alarms[row.cause].entity for row in rows if row.cause)}
+    start = at(f"{minute}:00")
+    return any(
+        start - 5 * MINUTE <= message.created < start + 6 * MINUTE
+        for message in observations.messages
+        if message.destination == destination and message.entities & names
+        if message.is_page or message.is_past or not {"stateinc", "statedec"}.isdisjoint(message.happened)
+    )
 
 
 def list_pages(observations):

@@ -37,6 +37,7 @@ def test_a_team_does_not_end_the_escalation_of_another_teams_similar_alert():
         Report(at("10:30:00"), "db1/disk", OK),
         groups_bursts=True,
         **SITE,
+        paged=["10:00 web-chat web1/disk", "10:00 dave-phone db1/disk", "10:10 boss-phone db1/disk"],
     )
     assert ("boss-phone", "db1/disk") in list_pages(observations)
 
@@ -50,6 +51,7 @@ def test_acknowledging_the_first_of_some_similar_alarms_mutes_no_other():
         Report(at("10:30:00"), "db1/disk", OK),
         groups_bursts=True,
         **SITE,
+        paged=["10:00 web-chat web1/disk", "10:00 dave-phone db1/disk", "10:10 boss-phone db1/disk"],
     )
     assert ("boss-phone", "db1/disk") in list_pages(observations)
 
@@ -62,6 +64,7 @@ def test_the_team_of_a_follower_does_not_end_the_escalation_of_the_cause():
         Report(at("10:30:00"), "db1", OK),
         Report(at("10:30:00"), "sw1", OK),
         **SITE,
+        paged=["10:00 alice-phone sw1", "10:00 dave-phone sw1"],
     )
     assert ("boss-phone", "sw1") in list_pages(observations)
 
@@ -73,6 +76,7 @@ def test_a_team_does_not_end_the_escalation_of_another_teams_alert_in_the_same_a
         Act(at("10:02:00.5"), "mq1/queues", "ack", from_page="web-chat"),
         Report(at("10:30:00"), "mq1/queues", OK),
         **SITE,
+        paged=["10:00 web-chat mq1/queues", "10:00 dave-phone mq1/queues", "10:10 boss-phone mq1/queues"],
     )
     assert ("boss-phone", "mq1/queues") in list_pages(observations)
 
@@ -85,6 +89,7 @@ def test_acknowledging_a_cause_leaves_a_followers_team_one_page_and_no_steps():
         Report(at("10:30:00"), "db1", OK),
         Report(at("10:30:00"), "sw1", OK),
         **SITE,
+        paged=["10:00 dave-phone db1"],
     )
     assert list_pages(observations) == [("dave-phone", "sw1")]
 
@@ -98,6 +103,7 @@ def test_an_acknowledgement_ends_with_its_problem():
         Report(at("10:30:00"), "db1/disk", OK),
         rules=(Rule("page", to=("alarm:team",), states=(CRITICAL,)),),
         hosts=SITE["hosts"],
+        paged=["10:00 dave-phone db1/disk", "10:08 dave-phone db1/disk"],
     )
     assert list_pages(observations) == [("dave-phone", "db1/disk")] * 2
 
@@ -109,6 +115,7 @@ def test_a_feed_of_critical_alerts_does_not_end_an_acknowledgement_after_a_long_
         Report(at("10:10:00"), "db1/disk", WARNING),
         Report(at("10:25:00"), "db1/disk", CRITICAL),
         **SITE | {"rules": (*SITE["rules"], Rule("webhook", states=(CRITICAL,), direct=True))},
+        paged=["10:00 dave-phone db1/disk"],
     )
     assert [page for page in list_pages(observations) if page[0] != "webhook"] == [("dave-phone", "db1/disk")]
 
@@ -120,6 +127,13 @@ def test_a_page_of_a_deleted_rule_does_not_acknowledge_an_alert_that_it_did_not_
         Report(at("10:30:00"), "db1/disk", CRITICAL, key="b"),
         Act(at("10:30:01"), "db1/disk", "ack", from_page="ops-chat"),
         **SITE | {"rules": (*SITE["rules"], Rule("chat", to=("ops-chat",)))},
+        paged=[
+            "10:00 ops-chat db1/disk",
+            "10:00 dave-phone db1/disk",
+            "10:10 boss-phone db1/disk",
+            "10:30 dave-phone db1/disk",
+            "10:40 boss-phone db1/disk",
+        ],
     )
     assert any(message.is_page and "b" in message.alerts for message in observations.messages)
 
@@ -133,6 +147,7 @@ def test_a_snooze_from_a_page_does_not_shorten_that_of_an_alert_which_it_only_li
         Report(at("10:05:00"), "db1/disk", OK, key="tmp"),
         Report(at("10:25:00"), "db1/disk", OK, key="var"),
         **SITE,
+        paged=["10:00 dave-phone db1/disk", "10:02 dave-phone db1/disk"],
     )
     assert list_pages(observations) == [("dave-phone", "db1/disk")] * 2
 
@@ -152,6 +167,7 @@ def test_an_acknowledgement_by_the_team_of_a_follower_outlasts_the_cause():
             Rota("dba", ("dave",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         per_minute=1,
+        paged=["06:00 alice-phone sw1", "06:01 boss-phone sw1"],
     )
 
 
@@ -175,6 +191,18 @@ def test_a_check_that_returns_after_its_snoozed_alarm_was_resolved_is_paged():
             Rota("ops", ("alice", "bob", "carol"), 14400),
             Rota("dba", ("dave", "erin"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=[
+            "15:51 ops-chat sw1-h1/http",
+            "15:51 alice-phone sw1-h1/http",
+            "15:56 erin@example.org sw1-h1/http",
+            "16:00 bob@example.org sw1-h1/http",
+            "16:07 ops-chat sw1-h1/http",
+            "16:07 bob@example.org sw1-h1/http",
+            "16:07 erin@example.org sw1-h1/http",
+            "16:07 boss-phone sw1-h1/http",
+            "16:26 erin@example.org sw1-h1/http",
+            "16:53 boss-phone sw1-h1/http",
+        ],
     )
 
 
@@ -197,6 +225,7 @@ def test_the_fallback_acknowledges_from_a_reminder():
         ),
         fallback=("contact:boss", "ops-chat"),
         flapping=(3, 600),
+        paged=["05:56 boss-phone sw1-h0/sql", "06:03 ops-chat sw1-h0/sql"],
     )
 
 
@@ -210,6 +239,7 @@ def test_a_second_acknowledgement_in_a_milder_state_ends_when_the_state_gets_wor
         Report(at("15:36:34"), "sw1-h2", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=["15:18 dave-phone sw1-h2", "15:26 boss-phone sw1-h2"],
     )
 
 
@@ -225,6 +255,7 @@ def test_a_check_that_returns_twice_during_a_snooze_is_paged_once_its_alarm_is_n
         Report(at("06:27:15.3"), "sw1-h1", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["06:16 ops-chat sw1-h1", "06:16 dave-phone sw1-h1", "06:27 ops-chat sw1-h1", "06:27 dave-phone sw1-h1"],
     )
 
 
@@ -266,6 +297,7 @@ def test_the_snooze_of_a_cause_outlasts_the_return_of_a_followers_alert():
         ),
         rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("rota:ops",))),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=["16:13 alice-phone sw2-h1"],
     )
 
 
@@ -277,6 +309,7 @@ def test_an_acknowledgement_of_a_page_by_hand_replaces_the_earlier_one():
         Act(at("15:10:20.998"), "sw2-h1/app0", "ack", from_page="web-chat"),
         rules=(Rule("rule0", to=("alarm:team",), ack_timeout=300),),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=["14:54 web-chat sw2-h1/app0", "15:04 alice-phone sw2-h1/app0"],
     )
 
 
@@ -290,6 +323,7 @@ def test_a_short_snooze_from_a_page_leaves_the_longer_one_of_another_alert():
         Report(at("10:05:00"), "db1/disk", OK, key="tmp"),
         rules=(Rule("page", to=("alarm:team",)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=["10:00 dave-phone db1/disk", "10:31 dave-phone db1/disk"],
     )
 
 
@@ -311,6 +345,7 @@ def test_a_crash_loop_escalates_beside_an_alert_that_its_source_has_acknowledged
         ),
         rules=(Rule("rule0", to=("ops-chat",), after=120, escalate=(Step(300, ("rota:ops",)),)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=["10:43 ops-chat sw1-h2/app0", "10:49 alice-phone sw1-h2/app0"],
     )
 
 
@@ -346,6 +381,13 @@ def test_follower_pages_again_when_its_acknowledgement_with_the_cause_is_removed
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 28800)),
         fallback=("contact:boss",),
+        paged=[
+            "16:14 carol-phone sw1-h1/app0",
+            "16:17 boss-phone sw1-h1",
+            "16:47 alice-phone sw1-h1/app0",
+            "17:47 alice-phone sw1-h1/app0",
+            "18:47 alice-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -382,6 +424,12 @@ def test_link_does_not_mute_an_alert_that_its_page_only_listed():
         SaveRule(at("01:17:13.5"), Rule("rule0", to=("rota:ops", "ops-chat"))),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=[
+            "01:08 ops-chat sw1-h0/app0",
+            "01:08 alice-phone sw1-h0/app0",
+            "01:17 ops-chat sw1-h0/app0",
+            "01:17 alice-phone sw1-h0/app0",
+        ],
     )
 
 
@@ -393,6 +441,7 @@ def test_link_does_not_cover_a_follower_that_joined_after_its_page_and_has_left(
         Act(at("15:24:32.198"), "sw2-h0", "ack", from_page="web-chat"),
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["15:17 web-chat sw2-h0", "15:27 boss-phone sw2-h0/http"],
     )
 
 
@@ -404,6 +453,7 @@ def test_renewed_acknowledgement_of_a_cause_covers_a_follower_whose_own_has_expi
         Act(at("03:44:20.203"), "sw1", "ack", on_cause=True, with_followers=True),
         rules=(Rule("rule0", to=("alarm:team",), after=30, ack_timeout=1200),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=["03:35 alice-phone sw1", "04:04 alice-phone sw1"],
     )
 
 
@@ -418,6 +468,11 @@ def test_acknowledgement_of_an_ended_problem_does_not_mute_a_state_that_is_raise
         rules=(Rule("varied337", to=("rota:ops",), states=(CRITICAL, UNKNOWN)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
+        paged=[
+            "13:44 bob@example.org sw2-h0/app0",
+            "13:45 bob@example.org sw2-h0",
+            "13:55 bob@example.org sw2-h0/app0",
+        ],
     )
 
 
@@ -431,6 +486,7 @@ def test_snooze_of_a_group_does_not_mute_an_alert_that_comes_back_worse():
         Report(at("10:04:00"), "db1/app", CRITICAL, key="a"),
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=["10:04 alice-phone db1/app", "10:10 alice-phone db1"],
     )
 
 
@@ -447,4 +503,5 @@ def test_team_that_comes_on_call_gets_its_page_about_the_follower_of_an_acknowle
             Rota("dba", ("dave",), 43200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         fallback=("contact:boss", "ops-chat"),
+        paged=["06:00 dave-phone sw1-h1"],
     )

@@ -89,6 +89,7 @@ def test_a_snoozed_alert_that_returns_does_not_get_its_one_page_twice():
         ),
         rules=(Rule("rule0", to=("rota:ops",), team="net"), Rule("rule2", to=("rota:ops",))),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=["16:13 alice-phone sw2-h1/app3"],
     )
 
 
@@ -146,6 +147,7 @@ def test_a_page_by_hand_during_the_break_of_an_alert_does_not_cover_its_return()
         ),
         rules=(Rule("rule0", to=("ops-chat",), after=120, escalate=(Step(300, ("rota:ops",)),)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=["10:43 ops-chat sw1-h2/app0", "10:49 alice-phone sw1-h2/app0"],
     )
 
 
@@ -181,6 +183,7 @@ def test_an_alert_that_a_person_resolves_before_its_summary_is_reported_as_past(
         Act(at("17:53:38"), "sw2-h1/app0", "resolve"),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=["17:47 ops-chat sw2-h1/app0", "17:47 alice-phone sw2-h1/app0"],
     )
 
 
@@ -192,6 +195,7 @@ def test_no_update_announces_a_worse_alert_while_its_page_waits_for_grouping():
         Report(at("04:53:21.6"), "sw1-h0/app0", CRITICAL, key="alert2", lag=3),
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=["04:53 web-chat sw1-h0/app0"],
     )
 
 
@@ -229,6 +233,7 @@ def test_the_timeout_of_another_alerts_rule_does_not_end_the_acknowledgement_of_
             Rule("rule1", to=("rota:ops",), states=(CRITICAL, UNKNOWN), ack_timeout=1200),
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["08:34 alice-phone sw1-h1/app0"],
     )
 
 
@@ -303,6 +308,13 @@ def test_a_chat_in_the_fallback_gets_no_page_for_each_alert_that_joins():
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "16:25 web-chat sw2-h1/app0",
+            "16:28 web-chat sw2-h1/app0",
+            "16:29 dave-phone sw2-h1/app0",
+            "16:33 web-chat sw2-h1/app0",
+            "16:38 web-chat sw2-h1/app0",
+        ],
     )
 
 
@@ -344,6 +356,7 @@ def test_a_window_on_other_alerts_does_not_restart_the_escalation_of_one_in_a_br
             Rule("rule2", to=("rota:ops",)),
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=["18:05 alice-phone sw1-h1/app0", "18:09 alice-phone sw1-h1/app0", "18:12 bob@example.org sw1-h1/app0"],
     )
 
 
@@ -365,6 +378,15 @@ def test_an_alert_that_returns_after_a_window_is_paged():
         Report(at("07:53:29"), "sw1-h1/app0", WARNING, key="alert1"),
         rules=(Rule("rule2", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=[
+            "07:30 ops-chat sw1-h1/app0",
+            "07:30 alice-phone sw1-h1/app0",
+            "07:30 dave-phone sw1-h1/app0",
+            "07:44 ops-chat sw1-h1/app0",
+            "07:44 alice-phone sw1-h1/app0",
+            "07:53 ops-chat sw1-h1/app0",
+            "07:53 alice-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -385,6 +407,7 @@ def test_the_failures_of_a_plain_check_add_up_when_an_alert_begins_in_its_break(
         Report(at("05:35:08"), "sw2-h0/app0", CRITICAL),
         rules=(Rule("rule0", to=("rota:ops",), after=120),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["05:35 alice-phone sw2-h0/app0"],
     )
 
 
@@ -431,6 +454,12 @@ def test_a_page_by_hand_does_not_stand_for_the_report_of_an_alert_that_has_ended
             ),
         ),
         hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+        paged=[
+            "09:56 ops-chat sw1-h2/app0",
+            "09:56 alice-phone sw1-h2/app0",
+            "10:01 dave-phone sw1-h2/app0",
+            "10:04 boss-phone sw1-h2/app0",
+        ],
     )
 
 
@@ -456,6 +485,7 @@ def test_another_team_gets_its_one_page_after_an_acknowledgement_within_a_window
         Act(at("07:43:50"), "sw2-h0/app3", "ack", on_cause=True),
         rules=(Rule("rule0", to=("ops-chat",), label="priority:P1"), Rule("rule2", to=("rota:ops",), team="net")),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["07:40 ops-chat sw2-h0/app3", "07:40 alice-phone sw2-h0/app3"],
     )
 
 
@@ -481,6 +511,7 @@ def test_an_alarm_that_leaves_its_group_does_not_announce_its_state_again():
         Report(at("08:23:38"), "sw2-h0", OK),
         rules=(Rule("rule1", to=("contact:alice",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["07:33 alice-phone sw2-h0", "08:29 alice-phone sw2-h0/app0"],
     )
 
 
@@ -521,6 +552,12 @@ def test_no_alert_waits_for_a_summary_to_a_fallback_that_has_received_nothing():
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         fallback=("contact:boss",),
+        paged=[
+            "05:38 boss-phone sw1-h1/app0",
+            "05:40 boss-phone sw1-h1/app0",
+            "05:45 boss-phone sw1-h1/app0",
+            "06:00 erin@example.org sw1-h1/app0",
+        ],
     )
 
 
@@ -563,6 +600,12 @@ def test_the_end_of_a_snooze_does_not_page_a_follower_of_an_acknowledged_group()
         ),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat")),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=[
+            "17:33 ops-chat sw1-h0",
+            "17:33 alice-phone sw1-h0",
+            "18:02 ops-chat sw1-h0/app0",
+            "18:02 alice-phone sw1-h0/app0",
+        ],
     )
 
 
@@ -591,6 +634,13 @@ def test_an_alarm_that_is_marked_as_not_notified_does_not_wait_for_its_repair():
         rules=(Rule("webhook", direct=True),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         fallback=("contact:boss",),
+        paged=[
+            "17:24 pager sw2-h0/app0",
+            "18:24 pager sw2-h0/app0",
+            "19:24 pager sw2-h0/app0",
+            "20:24 pager sw2-h0/app0",
+            "21:24 pager sw2-h0/app0",
+        ],
     )
 
 
@@ -623,6 +673,7 @@ def test_alerts_share_a_summary_after_a_source_has_acknowledged_one():
         ),
         rules=(Rule("rule0", to=("rota:ops",), after=30),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        paged=["11:43 alice-phone sw2-h0/app0", "11:45 alice-phone sw2-h0/app0", "11:46 alice-phone sw2-h0/app0"],
     )
 
 
@@ -658,6 +709,7 @@ def test_an_alert_waits_for_the_summary_although_it_ends_an_acknowledgement():
         ),
         rules=(Rule("rule0", to=("pager",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        paged=["13:42 pager sw2-h0/app3", "13:44 pager sw2-h0/app3", "13:49 pager sw2-h0/app3"],
     )
 
 
@@ -683,6 +735,7 @@ def test_the_first_alert_beside_a_plain_check_is_named_at_once():
         ),
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        paged=["11:58 ops-chat sw2-h1/app0", "11:59 ops-chat sw2-h1/app0", "12:04 ops-chat sw2-h1/app0"],
     )
 
 
@@ -695,6 +748,7 @@ def test_a_plain_check_keeps_its_clock_if_it_follows_an_alert_while_the_sender_i
         Report(at("18:27:18"), "sw1-h2/app2", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team", "ops-chat"), after=300),),
         hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+        paged=["18:31 ops-chat sw1-h2/app2", "18:31 web-chat sw1-h2/app2"],
     )
 
 
@@ -737,6 +791,7 @@ def test_alerts_share_a_summary_while_the_fallback_is_being_retried():
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice",), 14400, hours=(at("06:00:00"), at("22:00:00"))), Rota("dba", ("dave",), 7200)),
         fallback=("contact:boss",),
+        paged=["03:39 boss-phone sw1-h0/app0", "03:44 boss-phone sw1-h0/app0"],
     )
 
 
@@ -773,6 +828,15 @@ def test_an_alert_that_returns_from_a_milder_state_in_a_window_is_paged():
             ),
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=[
+            "08:29 ops-chat sw1-h1/app5",
+            "08:29 alice-phone sw1-h1/app5",
+            "08:39 dave-phone sw1-h1/app5",
+            "08:50 ops-chat sw1-h1/app5",
+            "08:50 alice-phone sw1-h1/app5",
+            "09:00 dave-phone sw1-h1/app5",
+            "09:10 boss-phone sw1-h1/app5",
+        ],
     )
 
 
@@ -784,6 +848,12 @@ def test_a_failure_after_a_resolution_by_hand_is_paged_although_the_sender_was_d
         Report(at("11:46:37"), "sw1-h0/app3", CRITICAL),
         rules=(Rule("rule1", to=("rota:ops", "ops-chat"), terse=True),),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        paged=[
+            "11:40 ops-chat sw1-h0/app3",
+            "11:40 alice-phone sw1-h0/app3",
+            "11:51 ops-chat sw1-h0/app3",
+            "11:51 alice-phone sw1-h0/app3",
+        ],
     )
 
 
@@ -804,6 +874,12 @@ def test_an_alert_that_was_first_paged_as_a_warning_is_paged_when_it_is_critical
         Report(at("15:43:23"), "sw1-h0/app2", CRITICAL),
         rules=(Rule("rule0", to=("rota:ops",)),),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        paged=[
+            "15:23 alice-phone sw1-h0/app2",
+            "15:26 alice-phone sw1-h0/app2",
+            "15:31 alice-phone sw1-h0/app2",
+            "15:43 alice-phone sw1-h0/app2",
+        ],
     )
 
 
@@ -854,6 +930,7 @@ def test_a_worse_state_at_the_fallback_does_not_delay_the_next_alert():
             Rota("dba", ("dave",), 28800, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         fallback=("noc",),
+        paged=["04:12 noc sw2-h1/app0", "04:17 noc sw2-h1/app0"],
     )
 
 
@@ -915,6 +992,12 @@ def test_a_restarted_worker_keeps_the_last_ok_check_of_an_alarm_that_a_person_re
         ),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=[
+            "11:54 ops-chat sw2",
+            "11:54 alice-phone sw2",
+            "12:09 ops-chat sw2-h0/app3",
+            "12:09 alice-phone sw2-h0/app3",
+        ],
     )
 
 
@@ -936,6 +1019,7 @@ def test_a_step_that_had_nobody_on_call_does_not_page_the_next_shift_after_the_r
             ),
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=["17:43 ops-chat sw1-h1/app0", "17:48 dave-phone sw1-h1/app0"],
     )
 
 
@@ -951,6 +1035,19 @@ def test_each_teams_alert_keeps_its_step_in_the_next_alarm():
         Report(at("08:16:16"), "sw2-h0/app0", WARNING, key="alert2", team="dba"),
         rules=(),
         hosts=(Host("sw2-h0", parent="sw2"),),
+        paged=[
+            "07:56 ops-chat sw2-h0/app0",
+            "07:56 web-chat sw2-h0/app0",
+            "07:57 ops-chat sw2-h0/app0",
+            "07:57 dave-phone sw2-h0/app0",
+            "08:06 boss-phone sw2-h0/app0",
+            "08:14 ops-chat sw2-h0/app0",
+            "08:14 web-chat sw2-h0/app0",
+            "08:14 boss-phone sw2-h0/app0",
+            "08:16 ops-chat sw2-h0/app0",
+            "08:16 dave-phone sw2-h0/app0",
+            "08:16 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -976,6 +1073,14 @@ def test_a_page_by_hand_goes_on_when_only_an_acknowledged_alert_is_left():
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         ladders={"dave": (Channel("dave-sms", after=60), Channel("dave-call", after=240))},
+        paged=[
+            "07:43 ops-chat sw1-h0/app0",
+            "07:43 alice-phone sw1-h0/app0",
+            "07:44 ops-chat sw1-h0/app0",
+            "07:44 alice-phone sw1-h0/app0",
+            "07:46 dave-sms sw1-h0/app0",
+            "07:50 dave-call sw1-h0/app0",
+        ],
     )
 
 
@@ -1017,6 +1122,14 @@ def test_an_alert_keeps_its_step_if_its_group_ends_during_its_short_recovery():
         ),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=[
+            "02:01 ops-chat sw2-h0",
+            "02:01 web-chat sw2-h0",
+            "02:11 boss-phone sw2-h0",
+            "02:20 ops-chat sw2-h0/app0",
+            "02:20 web-chat sw2-h0/app0",
+            "02:20 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -1036,6 +1149,7 @@ def test_a_check_that_gets_worse_after_a_state_set_by_hand_is_paged_at_once():
         Report(at("08:42:15"), "sw2-h0/app0", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["08:38 dave-phone sw2-h0/app0", "08:39 dave-phone sw2-h0/app0", "08:42 dave-phone sw2-h0/app0"],
     )
 
 
@@ -1079,6 +1193,12 @@ def test_an_alert_whose_acknowledgement_expires_starts_at_the_first_step():
             ),
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=[
+            "03:41 ops-chat sw1-h1/app0",
+            "03:41 alice-phone sw1-h1/app0",
+            "04:14 dave-phone sw1-h1/app0",
+            "04:24 boss-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -1176,6 +1296,15 @@ def test_a_page_does_not_announce_a_worse_state_that_an_update_has_announced():
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=[
+            "15:35 ops-chat sw2-h0/app3",
+            "15:35 web-chat sw2-h0/app3",
+            "15:35 carol-phone sw2-h0/app3",
+            "15:35 carol@example.org sw2-h0/app3",
+            "15:36 carol-phone sw2-h0/app3",
+            "15:36 carol@example.org sw2-h0/app3",
+            "17:16 dave-phone sw2-h0/app3",
+        ],
     )
 
 
@@ -1196,6 +1325,7 @@ def test_a_page_about_an_ended_alert_covers_the_firing_one_that_it_lists():
         Report(at("17:17:27"), "sw2-h0/app0", OK, key="alert2"),
         rules=(Rule("rule0", to=("rota:ops",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["17:17 alice-phone sw2-h0/app0"],
     )
 
 
@@ -1229,6 +1359,7 @@ def test_the_recovery_of_one_alert_does_not_rule_out_the_cause_of_another():
         ),
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        paged=["07:53 alice-phone sw1-h0"],
     )
 
 
@@ -1253,6 +1384,7 @@ def test_an_acknowledgement_within_a_window_ends_a_page_by_hand():
         ),
         fallback=("contact:boss",),
         ladders={"boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240))},
+        paged=["07:03 boss-sms sw1-h0/app0"],
     )
 
 
@@ -1290,6 +1422,7 @@ def test_an_acknowledgement_of_one_alert_does_not_end_a_page_by_hand():
         rules=(),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
         ladders={"carol": (Channel("carol-phone"), Channel("carol-sms"), Channel("carol-call", after=1200))},
+        paged=["07:50 carol-phone sw1-h1/app0", "07:50 carol-sms sw1-h1/app0", "08:10 carol-call sw1-h1/app0"],
     )
 
 
@@ -1302,6 +1435,13 @@ def test_an_alert_that_returns_beside_a_newer_one_keeps_its_step():
         Report(at("12:58:53"), "sw2-h0/app0", WARNING, key="alert2", team="web"),
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2"),),
+        paged=[
+            "12:51 web-chat sw2-h0/app0",
+            "12:56 boss-phone sw2-h0/app0",
+            "12:57 web-chat sw2-h0/app0",
+            "12:58 web-chat sw2-h0/app0",
+            "13:01 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -1333,6 +1473,7 @@ def test_a_worse_state_that_a_page_already_showed_needs_no_report_once_it_has_en
         Report(at("16:01:09"), "sw1-h2/app0", OK),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+        paged=["15:57 alice-phone sw1-h2/app0"],
     )
 
 
@@ -1360,6 +1501,12 @@ def test_the_end_of_a_window_does_not_page_an_alert_whose_group_is_snoozed():
         Act(at("07:36:28"), "sw2-h1", "snooze", on_cause=True, duration=600),
         rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
         hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        paged=[
+            "07:33 alice-phone sw2-h1/app0",
+            "07:34 alice-phone sw2-h1",
+            "07:46 alice-phone sw2-h1",
+            "07:51 bob@example.org sw2-h1",
+        ],
     )
 
 
@@ -1387,6 +1534,12 @@ def test_an_expired_acknowledgement_does_not_page_an_alert_whose_group_is_acknow
         SourceAck(at("10:31:09"), "sw2-h0/app2", "alert4", "opsgenie"),
         rules=(Rule("rule1", to=("rota:ops",), ack_timeout=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=[
+            "10:04 alice-phone sw2-h0/app2",
+            "10:08 alice-phone sw2-h0",
+            "10:24 alice-phone sw2-h0/app2",
+            "10:39 alice-phone sw2-h0",
+        ],
     )
 
 
@@ -1413,6 +1566,7 @@ def test_a_resolved_alert_rejoins_its_host_after_a_restart_of_the_worker():
         ),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        paged=["13:36 dave-phone sw2-h1", "13:46 dave-phone sw2-h1"],
     )
 
 
@@ -1451,6 +1605,12 @@ def test_the_fallback_is_paged_when_an_alert_reaches_the_state_of_one_that_has_e
             Rota("dba", ("dave", "erin"), 14400),
         ),
         fallback=("contact:boss",),
+        paged=[
+            "03:57 ops-chat sw1-h1/app0",
+            "03:57 boss-phone sw1-h1/app0",
+            "04:35 ops-chat sw1-h1/app0",
+            "04:35 boss-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -1470,6 +1630,7 @@ def test_a_snooze_does_not_cover_a_check_that_returns_as_bad_as_another_alert():
         Report(at("02:09:41"), "sw2-h0/app2", CRITICAL),
         rules=(Rule("rule1", to=("ops-chat",), after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["02:14 ops-chat sw2-h0/app2", "02:39 ops-chat sw2-h0/app2"],
     )
 
 
@@ -1490,6 +1651,7 @@ def test_a_redelivered_alert_does_not_announce_its_state_again():
         WorkerRestart(at("15:34:09.6")),
         rules=(Rule("rule1", to=("alarm:team",), ack_timeout=300),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=["15:33 web-chat sw1-h0/app0", "15:35 web-chat sw1-h0/app0"],
     )
 
 
@@ -1504,6 +1666,7 @@ def test_the_retry_of_a_failed_summary_is_not_a_reminder():
             Rule("rule0", to=("contact:alice",), escalate=(Step(900, ("contact:alice", "contact:bob")),), repeat=3600),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["09:35 alice-phone sw2-h0/queue", "09:54 dave-phone sw2-h0/queue"],
     )
 
 
@@ -1517,6 +1680,7 @@ def test_a_snooze_of_a_state_set_by_hand_does_not_cover_a_worse_return():
         Report(at("08:06:21"), "sw1-h1/app0", CRITICAL, key="alert1", team="dba"),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), states=(CRITICAL, UNKNOWN), after=120),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["08:08 ops-chat sw1-h1/app0", "08:08 alice-phone sw1-h1/app0"],
     )
 
 
@@ -1568,6 +1732,13 @@ def test_resolving_one_alert_does_not_stop_a_page_by_hand_for_a_cancelled_one():
                 Channel("boss-call", after=180, states=(CRITICAL,)),
             ),
         },
+        paged=[
+            "17:33 alice-sms sw1-h0/app0",
+            "17:42 alice-sms sw1-h0/app0",
+            "17:42 bob-sms sw1-h0/app0",
+            "17:45 alice-call sw1-h0/app0",
+            "17:46 bob-call sw1-h0/app0",
+        ],
     )
 
 
@@ -1597,6 +1768,7 @@ def test_an_alert_that_was_paged_as_a_warning_is_paged_when_it_is_critical_again
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 43200)),
+        paged=["13:48 web-chat sw2-h0/app0", "13:55 web-chat sw2-h0/app0"],
     )
 
 
@@ -1664,6 +1836,7 @@ def test_after_a_restart_an_alert_is_grouped_under_its_host_although_another_ale
             Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         per_minute=2,
+        paged=["07:56 bob@example.org sw2-h0", "08:00 alice-phone sw2-h0"],
     )
 
 
@@ -1707,6 +1880,13 @@ def test_an_alert_from_a_slow_clock_is_grouped_under_its_host_after_a_restart():
             "bob": (Channel("bob-sms", after=60), Channel("bob-call", after=240)),
             "boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200)),
         },
+        paged=[
+            "17:49 bob-sms sw1-h1",
+            "17:53 bob-call sw1-h1",
+            "18:04 alice-call sw1-h1",
+            "18:09 bob-sms sw1-h1",
+            "18:09 bob-call sw1-h1",
+        ],
     )
 
 
@@ -1756,6 +1936,13 @@ def test_another_teams_page_does_not_cover_a_followers_alert_that_has_no_team():
         ),
         fallback=("contact:boss", "ops-chat"),
         per_minute=1,
+        paged=[
+            "15:31 bob@example.org sw2",
+            "15:46 ops-chat sw2-h0/app0",
+            "15:46 boss-phone sw2-h0/app0",
+            "16:00 carol-phone sw2",
+            "16:00 carol@example.org sw2",
+        ],
     )
 
 
@@ -1793,6 +1980,7 @@ def test_a_restart_between_the_first_two_reports_of_a_slow_clock_keeps_the_group
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
         per_minute=2,
+        paged=["13:27 erin@example.org sw2-h0", "13:57 erin@example.org sw2-h0"],
     )
 
 
@@ -1850,6 +2038,7 @@ def test_an_alert_that_ended_before_a_page_by_hand_is_still_reported():
             Rota("ops", ("alice", "bob", "carol"), 14400),
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["08:02 alice-phone sw1-h1/app0", "08:05 alice-phone sw1-h1/app0", "08:05 bob@example.org sw1-h1/app0"],
     )
 
 
@@ -1893,6 +2082,7 @@ def test_both_teams_are_paged_for_an_alert_that_returned_while_the_sender_was_do
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
         rotas=(Rota("ops", ("alice",), 14400), Rota("dba", ("dave", "erin"), 7200)),
         per_minute=2,
+        paged=["05:42 boss-phone sw2-h1/app0", "05:42 web-chat sw2-h1/app0"],
     )
 
 
@@ -1920,6 +2110,13 @@ def test_a_worse_priority_ends_a_groups_acknowledgement_under_a_rule_that_report
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), repeat=3600, terse=True),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 14400)),
+        paged=[
+            "13:21 web-chat sw1-h0",
+            "13:31 boss-phone sw1-h0",
+            "14:17 boss-phone sw1-h0/app0",
+            "14:21 web-chat sw1-h0/app0",
+            "14:21 bob@example.org sw1-h0/app0",
+        ],
     )
 
 
@@ -1955,6 +2152,13 @@ def test_an_alert_that_a_shared_page_named_as_a_warning_is_paged_when_it_is_crit
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=[
+            "15:20 bob@example.org sw2-h0/app0",
+            "15:21 bob@example.org sw2-h0/app0",
+            "15:30 carol-phone sw2-h0/app0",
+            "15:30 carol@example.org sw2-h0/app0",
+            "15:30 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -1985,6 +2189,13 @@ def test_a_check_that_turns_critical_just_after_another_alert_was_resolved_is_pa
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob"), 14400), Rota("dba", ("dave", "erin"), 7200)),
+        paged=[
+            "07:44 alice-phone sw1-h0/app3",
+            "07:47 alice-phone sw1-h0/app3",
+            "07:47 ops-chat sw1-h0/app3",
+            "07:57 bob@example.org sw1-h0/app3",
+            "08:02 alice-phone sw1-h0/app3",
+        ],
     )
 
 
@@ -2056,6 +2267,15 @@ def test_a_ladder_does_not_start_again_for_an_alert_that_outlived_its_cancellati
             "bob": (Channel("bob@example.org", states=(WARNING,)), Channel("bob-call", states=(CRITICAL, UNKNOWN))),
             "boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240)),
         },
+        paged=[
+            "13:00 ops-chat sw2-h0/app0",
+            "13:05 bob@example.org sw2-h0/app0",
+            "13:08 boss-sms sw2-h0/app0",
+            "13:23 ops-chat sw2-h0/app0",
+            "13:23 boss-sms sw2-h0/app0",
+            "13:23 boss-call sw2-h0/app0",
+            "14:04 bob-call sw2-h0/app0",
+        ],
     )
 
 
@@ -2080,6 +2300,7 @@ def test_an_alert_that_was_set_to_warning_and_cancelled_is_paged_as_critical_in_
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 14400)),
+        paged=["17:27 ops-chat sw2-h0/app0", "17:27 carol-phone sw2-h0/app0", "17:27 carol@example.org sw2-h0/app0"],
     )
 
 
@@ -2102,6 +2323,14 @@ def test_an_undelivered_alert_is_paged_again_after_a_window_during_its_break():
         Report(at("07:53:29"), "sw1-h1/app0", WARNING, key="alert1"),
         rules=(Rule("rule2", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=[
+            "07:30 ops-chat sw1-h1/app0",
+            "07:30 dave-phone sw1-h1/app0",
+            "07:44 ops-chat sw1-h1/app0",
+            "07:44 dave-phone sw1-h1/app0",
+            "07:53 ops-chat sw1-h1/app0",
+            "07:53 dave-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -2120,6 +2349,7 @@ def test_a_check_that_ends_just_before_the_first_page_about_another_alert_is_nam
         Report(at("11:47:57.9"), "sw1-h1/app0", OK),
         rules=(Rule("rule0", to=("rota:ops",), after=30, ack_timeout=1200),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["11:47 alice-phone sw1-h1/app0"],
     )
 
 
@@ -2154,6 +2384,7 @@ def test_an_alarm_is_marked_when_the_summary_to_the_fallback_is_not_delivered():
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice",), 14400, hours=(at("06:00:00"), at("22:00:00"))), Rota("dba", ("dave",), 7200)),
         fallback=("contact:boss",),
+        paged=["03:39 boss-phone sw1-h0/app0", "03:44 boss-phone sw1-h0/app0"],
     )
 
 
@@ -2217,6 +2448,7 @@ def test_an_alert_with_a_new_key_does_not_page_after_the_hours():
             ),
         ),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=["10:43 ops-chat sw1-h2/app0", "10:49 alice-phone sw1-h2/app0"],
     )
 
 
@@ -2244,6 +2476,7 @@ def test_a_check_that_ends_a_state_set_by_hand_is_paged_at_once_although_alerts_
         Report(at("08:42:15"), "sw2-h0/app0", CRITICAL),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["08:38 dave-phone sw2-h0/app0", "08:39 dave-phone sw2-h0/app0", "08:42 dave-phone sw2-h0/app0"],
     )
 
 
@@ -2297,6 +2530,12 @@ def test_alerts_that_join_after_an_early_acknowledgement_at_the_source_share_a_s
             ),
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        paged=[
+            "07:45 ops-chat sw1-h0/app0",
+            "07:45 alice-phone sw1-h0/app0",
+            "07:54 dave-phone sw1-h0/app0",
+            "08:04 boss-phone sw1-h0/app0",
+        ],
     )
 
 
@@ -2336,6 +2575,16 @@ def test_an_alert_keeps_its_step_if_a_window_on_another_alert_begins_during_its_
         ),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=[
+            "02:05 ops-chat sw2-h0/app0",
+            "02:05 web-chat sw2-h0/app0",
+            "02:10 ops-chat sw2-h0/app0",
+            "02:10 web-chat sw2-h0/app0",
+            "02:15 boss-phone sw2-h0/app0",
+            "02:20 boss-phone sw2-h0/app0",
+            "02:29 ops-chat sw2-h0/app0",
+            "02:29 web-chat sw2-h0/app0",
+        ],
     )
 
 
@@ -2399,6 +2648,13 @@ def test_a_summary_that_waits_as_the_hours_end_is_sent_although_another_recipien
             ),
         ),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=[
+            "16:28 web-chat sw2-h1/app0",
+            "16:29 web-chat sw2-h1/app0",
+            "16:29 dave-phone sw2-h1/app0",
+            "16:34 web-chat sw2-h1/app0",
+            "16:39 web-chat sw2-h1/app0",
+        ],
     )
 
 
@@ -2419,6 +2675,7 @@ def test_an_alert_that_a_page_by_hand_named_as_a_warning_is_paged_when_it_is_cri
         rules=(Rule("rule0", to=("ops-chat",), repeat=1800, ack_timeout=1200),),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         fallback=("contact:boss", "ops-chat"),
+        paged=["05:26 ops-chat sw1-h0/app0", "05:26 boss-phone sw1-h0/app0", "05:28 ops-chat sw1-h0/app0"],
     )
 
 
@@ -2444,6 +2701,12 @@ def test_the_safety_check_waits_for_the_page_after_the_repair_of_an_alarm_from_a
             ),
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=[
+            "08:00 ops-chat sw1-h0/http",
+            "08:00 web-chat sw1-h0/http",
+            "08:10 boss-phone sw1-h0/http",
+            "08:19 boss-phone sw1-h0/app0",
+        ],
     )
 
 
@@ -2482,6 +2745,7 @@ def test_an_acknowledged_warning_is_paged_when_it_returns_to_a_state_that_was_ov
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 28800)),
+        paged=["08:29 ops-chat sw2-h0/app0", "08:39 carol-phone sw2-h0/app0", "08:39 carol@example.org sw2-h0/app0"],
     )
 
 
@@ -2545,6 +2809,7 @@ def test_alarm_is_marked_not_notified_if_an_alert_gets_worse_and_its_rule_reache
             Rota("ops", ("alice", "bob"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["13:20 alice-phone sw1-h1/app4"],
     )
 
 
@@ -2564,6 +2829,7 @@ def test_first_page_is_sent_for_an_alert_that_returns_just_after_hours():
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2"),),
+        paged=["12:56 boss-phone sw2-h0/app0", "12:58 web-chat sw2-h0/app0", "13:08 boss-phone sw2-h0/app0"],
     )
 
 
@@ -2589,6 +2855,7 @@ def test_acknowledgement_during_maintenance_and_a_restart_stops_a_page_by_hand()
         ),
         fallback=("contact:boss",),
         ladders={"boss": (Channel("boss-sms", after=60), Channel("boss-call", after=240))},
+        paged=["07:03 boss-sms sw1-h0/app0"],
     )
 
 
@@ -2612,6 +2879,7 @@ def test_past_problem_is_reported_although_it_is_snoozed_after_its_end():
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
         flapping=(3, 600),
+        paged=["18:25 alice-phone sw2-h0/sql"],
     )
 
 
@@ -2659,6 +2927,13 @@ def test_firing_alerts_continue_from_the_step_of_an_ended_one():
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         ladders={"boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200))},
+        paged=[
+            "08:21 dave-phone sw1-h1/app0",
+            "08:22 dave-phone sw1-h1/app0",
+            "08:31 boss-phone sw1-h1/app0",
+            "08:31 boss-sms sw1-h1/app0",
+            "08:51 boss-call sw1-h1/app0",
+        ],
     )
 
 
@@ -2707,6 +2982,15 @@ def test_returning_alert_is_paged_if_a_newer_snooze_has_replaced_its_own():
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 7200),
         ),
+        paged=[
+            "07:47 web-chat sw2-h1/app0",
+            "07:49 web-chat sw2-h1/app0",
+            "07:49 boss-phone sw2-h1/app0",
+            "07:53 boss-phone sw2-h1/app0",
+            "07:54 web-chat sw2-h1/app0",
+            "08:00 bob@example.org sw2-h1/app0",
+            "08:03 boss-phone sw2-h1/app0",
+        ],
     )
 
 
@@ -2727,6 +3011,7 @@ def test_override_that_fills_a_gap_in_a_step_is_not_paged_after_the_rules_hours(
             Rota("ops", ("alice", "bob"), 7200),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["17:57 ops-chat sw1-h1/sql", "17:57 alice-phone sw1-h1/sql", "18:07 boss-phone sw1-h1/sql"],
     )
 
 
@@ -2746,6 +3031,7 @@ def test_next_page_lists_a_check_that_recovered_before_anybody_was_notified():
         ),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=["18:04 alice-phone sw1-h1/app0"],
     )
 
 
@@ -2773,6 +3059,7 @@ def test_page_held_for_a_repair_is_sent_although_the_hours_ended_during_a_restar
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["18:05 pager sw2-h0/app0"],
     )
 
 
@@ -2836,6 +3123,7 @@ def test_ended_alert_is_reported_to_a_destination_whose_page_had_failed():
         Act(at("08:42:35.835"), "sw2-h0/app0", "ack", on_cause=True, with_followers=True),
         rules=(Rule("rule0", to=("ops-chat",), after=30),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["08:20 ops-chat sw2-h0/app0"],
     )
 
 
@@ -2905,6 +3193,13 @@ def test_next_step_is_on_time_when_another_rule_had_paged_the_first_recipient():
             Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 43200),
         ),
+        paged=[
+            "13:55 alice-phone sw2-h0/app0",
+            "14:00 bob@example.org sw2-h0/app0",
+            "14:00 bob@example.org sw2-h0/sql",
+            "14:10 boss-phone sw2-h0/app0",
+            "14:15 alice-phone sw2-h0/sql",
+        ],
     )
 
 
@@ -2966,6 +3261,12 @@ def test_page_is_repeated_after_a_late_report_about_the_previous_alarm():
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "07:56 pager sw1-h0/app0",
+            "07:57 ops-chat sw1-h0/app0",
+            "07:57 dave-phone sw1-h0/app0",
+            "07:57 pager sw1-h0/app0",
+        ],
     )
 
 
@@ -3000,6 +3301,7 @@ def test_step_of_a_flapping_alarm_is_not_early_when_another_rule_has_paged():
             Rota("dba", ("dave", "erin"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         flapping=(5, 3600),
+        paged=["16:21 boss-phone sw1", "16:24 erin@example.org sw1", "16:34 boss-phone sw1"],
     )
 
 
@@ -3014,6 +3316,14 @@ def test_alarm_is_marked_not_notified_within_ten_minutes_of_waits_despite_a_snoo
         rules=(Rule("rule0", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
         per_minute=1,
+        paged=[
+            "04:29 bob@example.org sw1-h1/http",
+            "04:32 dave-phone sw1-h1/http",
+            "04:42 dave-phone sw1-h1/http",
+            "04:42 bob@example.org sw1-h1/http",
+            "05:45 bob@example.org sw1-h1/http",
+            "05:48 dave-phone sw1-h1/http",
+        ],
     )
 
 
@@ -3078,6 +3388,7 @@ def test_new_alert_is_sent_at_once_to_a_destination_whose_pages_have_all_failed(
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="net"),),
         fallback=("noc",),
+        paged=["07:58 noc sw1-h3/app0", "08:03 noc sw1-h3/app0"],
     )
 
 
@@ -3098,6 +3409,7 @@ def test_returning_alert_is_paged_after_hours_although_another_alert_reached_nob
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2"),),
+        paged=["12:58 web-chat sw2-h0/app0"],
     )
 
 
@@ -3116,6 +3428,12 @@ def test_unreachable_person_gets_their_summary_although_another_team_acknowledge
         ),
         hosts=(Host("sw2-h0", parent="sw2"),),
         fallback=("ops-chat",),
+        paged=[
+            "17:46 dave-phone sw2-h0/app0",
+            "17:47 bob@example.org sw2-h0/app0",
+            "17:48 bob@example.org sw2-h0/app0",
+            "17:53 bob@example.org sw2-h0/app0",
+        ],
     )
 
 
@@ -3127,6 +3445,7 @@ def test_the_waits_for_a_repair_and_for_a_summary_stay_within_ten_minutes():
         Report(at("11:08:10"), "sw2-h0/app0", CRITICAL, key="alert2"),
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw2-h0", parent="sw2"),),
+        paged=["11:06 ops-chat sw2-h0/app0", "11:08 ops-chat sw2-h0/app0"],
     )
 
 
@@ -3140,6 +3459,7 @@ def test_an_alert_that_a_page_listed_before_it_was_due_is_announced_as_new():
             Rule("urgent", to=("rota:ops",), after=300, label="priority:P1"),
             Rule("minor", to=("rota:ops",), after=600, label="priority:P3"),
         ),
+        paged=["10:05 alice-phone sw1/ports"],
     )
     _, second = (message for message in observations.messages if message.is_page)
     assert "1 new alert" in second.subject
@@ -3171,6 +3491,7 @@ def test_acknowledgement_from_a_page_about_all_alerts_also_stops_a_later_rule():
         Act(at("08:45:07.398"), "sw2-h0/shared", "ack", from_page="pager"),
         rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("alarm:team", "ops-chat"), after=300)),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["08:41 pager sw2-h0/shared"],
     )
 
 
@@ -3260,4 +3581,10 @@ def test_briefly_recovered_alert_keeps_its_escalation_step_when_a_source_acknowl
         ),
         rules=(Rule("rule1", to=("contact:alice",), escalate=(Step(300, ("contact:alice", "contact:bob")),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=[
+            "04:19 alice-phone sw2-h0/app0",
+            "04:20 alice-phone sw2-h0/app0",
+            "04:24 bob@example.org sw2-h0/app0",
+            "04:29 bob@example.org sw2-h0/app0",
+        ],
     )

@@ -40,6 +40,12 @@ def test_a_rule_that_names_nobody_reminds_the_fallback_that_it_paged():
         fallback=("noc",),
         flapping=(3, 600),
         resolve_delay=900,
+        paged=[
+            "05:20 noc sw2-h0/disk",
+            "05:24 ops-chat sw2-h0/disk",
+            "05:32 ops-chat sw2-h0/disk",
+            "05:32 noc sw2-h0/disk",
+        ],
     )
 
 
@@ -51,6 +57,7 @@ def test_reminders_count_from_the_page_that_another_rule_sent():
             Rule("rule1", to=("rota:ops",), repeat=1800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         resolve_delay=60,
+        paged=["07:54 alice-phone sw2", "07:59 bob@example.org sw2", "08:00 alice-phone sw2"],
     )
 
 
@@ -62,6 +69,7 @@ def test_a_disabled_user_gets_no_updates():
         rules=(Rule("rule1", to=("rota:ops",), escalate=(Step(600, ("rota:ops/2",)), Step(600, ("contact:boss",)))),),
         hosts=(Host("sw1-h3", parent="sw1", team="net"),),
         resolve_delay=60,
+        paged=["07:43 alice-phone sw1-h3/http", "07:53 boss-phone sw1-h3/http", "08:53 alice-phone sw1-h3/http"],
     )
 
 
@@ -76,6 +84,7 @@ def test_a_rule_does_not_rely_on_a_page_from_before_its_problem():
         rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),)),),
         flapping=(3, 600),
         resolve_delay=60,
+        paged=["07:43 ops-chat sw2", "07:48 alice-phone sw2"],
     )
 
 
@@ -88,6 +97,7 @@ def test_a_shared_report_of_a_past_problem_does_not_subscribe_beyond_the_shift()
         hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 7200)),
         resolve_delay=900,
+        paged=["15:58 bob@example.org sw2-h1/http"],
     )
 
 
@@ -102,6 +112,7 @@ def test_the_fallback_follows_when_a_crash_loop_stays_down_and_its_page_fails():
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
         resolve_delay=60,
+        paged=["04:13 ops-chat sw2-h0/http", "04:22 ops-chat sw2-h0/http"],
     )
 
 
@@ -116,6 +127,7 @@ def test_a_shift_that_begins_during_the_wait_for_a_repair_does_not_delay_the_nex
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         resolve_delay=300,
+        paged=["08:01 alice-phone sw1-h1/sql", "08:08 boss-phone sw1-h1/sql"],
     )
 
 
@@ -125,6 +137,7 @@ def test_the_wait_for_a_repair_ends_before_the_hours_of_the_rule_do():
         Repair(at("17:55:59"), "sw1", at("18:01:59"), "failed", at("18:05:59")),
         rules=(Rule("rule1", to=("rota:ops",), hours=(at("08:00:00"), at("18:00:00"))),),
         resolve_delay=60,
+        paged=["18:02 alice-phone sw1"],
     )
 
 
@@ -137,6 +150,7 @@ def test_a_failure_after_a_cancelled_alarm_is_reported_although_the_sender_was_d
         Report(at("13:00:24"), "sw1-h3/sql", OK),
         rules=(Rule("rule0", to=("contact:alice",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="web"),),
+        paged=["13:05 alice-phone sw1-h3/sql"],
     )
 
 
@@ -154,6 +168,11 @@ def test_a_recurring_check_is_paged_again_after_a_person_resolved_it():
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         per_minute=2,
+        paged=[
+            "12:49 bob@example.org sw2-h1/app0",
+            "12:56 bob@example.org sw2-h1/app0",
+            "13:31 bob@example.org sw2-h1/app0",
+        ],
     )
 
 
@@ -185,6 +204,7 @@ def test_a_problem_that_a_repair_ended_only_briefly_is_paged_after_the_hours_in_
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 43200)),
+        paged=["18:00 alice-phone sw1-h0/sql", "18:05 ops-chat sw1-h0/sql", "18:10 boss-phone sw1-h0/sql"],
     )
 
 
@@ -214,6 +234,7 @@ def test_a_page_that_a_repair_held_within_the_hours_is_sent_after_a_restart_outs
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 43200)),
+        paged=["18:11 alice-phone sw1-h0/sql", "18:11 ops-chat sw1-h0/sql", "18:21 boss-phone sw1-h0/sql"],
     )
 
 
@@ -234,6 +255,7 @@ def test_a_repair_that_spans_the_start_of_the_hours_and_of_a_shift_does_not_dela
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["08:01 alice-phone sw1-h1/sql", "08:09 boss-phone sw1-h1/sql"],
     )
 
 
@@ -248,6 +270,7 @@ def test_a_page_by_hand_that_ends_the_wait_for_a_repair_does_not_delay_the_next_
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["08:00 alice-phone sw1-h1/sql", "08:00 bob@example.org sw1-h1/sql", "08:08 boss-phone sw1-h1/sql"],
     )
 
 
@@ -283,6 +306,7 @@ def test_a_restart_that_follows_a_gap_and_a_repair_does_not_delay_the_next_step(
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["08:19 alice-phone sw1-h1/sql", "08:19 boss-phone sw1-h1/sql"],
     )
 
 
@@ -296,6 +320,7 @@ def test_a_failed_chat_does_not_rely_on_a_page_from_an_earlier_critical_spell():
         Report(at("14:46:48.8"), "sw1-h1/disk", CRITICAL),
         rules=(Rule("rule1", to=("pager",), after=30, hours=(at("08:00:00"), at("18:00:00")), broken_template=True),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["13:56 pager sw1-h1/disk"],
     )
 
 
@@ -315,6 +340,7 @@ def test_after_the_hours_of_a_rule_the_first_on_call_can_have_become_the_second(
             Rota("ops", ("alice", "bob"), 7200),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["17:57 alice-phone sw1-h1/sql", "18:12 boss-phone sw1-h1/sql"],
     )
 
 
@@ -332,6 +358,12 @@ def test_person_in_two_steps_is_paged_when_the_state_gets_worse_and_the_next_ste
             ),
         ),
         hosts=(Host("sw1-h3", parent="sw1"),),
+        paged=[
+            "05:06 ops-chat sw1-h3/disk",
+            "05:06 dave-phone sw1-h3/disk",
+            "05:29 alice-phone sw1-h3/disk",
+            "05:31 boss-phone sw1-h3/disk",
+        ],
     )
 
 
@@ -344,4 +376,10 @@ def test_why_announces_no_message_about_an_alarm_that_was_resolved_hours_ago():
         rules=(Rule("rule2", to=("rota:ops",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 28800)),
+        paged=[
+            "11:53 carol-phone sw2-h0",
+            "11:53 carol@example.org sw2-h0",
+            "12:00 bob@example.org sw2-h0",
+            "12:15 alice-phone sw2-h0",
+        ],
     )

@@ -42,6 +42,7 @@ def test_the_time_until_nobody_notified_does_not_start_again_with_the_next_step(
             Rota("ops", ("alice", "bob", "carol"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave", "erin"), 43200),
         ),
+        paged=["16:15 ops-chat sw1-h0/app0", "16:18 bob@example.org sw1-h0/app0", "16:21 erin@example.org sw1-h0/app0"],
     )
 
 
@@ -60,6 +61,7 @@ def test_the_time_until_nobody_notified_does_not_start_again_with_a_handover():
             Rota("ops", ("alice", "bob", "carol"), 43200),
             Rota("dba", ("dave",), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["16:07 carol-phone sw2-h1", "16:10 bob@example.org sw2-h1", "18:04 dave-phone sw2-h1"],
     )
 
 
@@ -76,6 +78,12 @@ def test_a_chat_room_learns_only_once_that_the_person_was_not_reached():
             Rota("dba", ("dave", "erin"), 43200),
         ),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "07:47 web-chat sw1-h1/sql",
+            "07:49 boss-phone sw1",
+            "08:00 carol-phone sw1",
+            "08:00 carol@example.org sw1",
+        ],
     )
 
 
@@ -97,6 +105,12 @@ def test_an_alarm_is_paged_again_after_a_report_that_the_other_alarm_of_its_page
         ),
         database="sw2-h0/sql",
         page_followers=False,
+        paged=[
+            "11:40 web-chat sw2-h0/sql",
+            "11:59 alice-phone sw1-h1/http",
+            "12:02 dave-phone sw1-h1/http",
+            "13:12 alice-phone sw1-h3/http",
+        ],
     )
 
 
@@ -124,6 +138,7 @@ def test_the_fallback_of_a_similar_alert_does_not_wait_for_the_summary_of_anothe
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
+        paged=["07:43 pager sw2-h0/pod", "07:43 alice-phone sw2-h0/pod", "07:48 pager sw1-h0/pod"],
     )
 
 
@@ -144,6 +159,7 @@ def test_a_plain_check_that_ended_while_the_sender_was_down_is_reported_with_the
         ),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=["18:04 alice-phone sw1-h1/app0"],
     )
 
 
@@ -171,6 +187,13 @@ def test_the_fallback_does_not_wait_although_another_rule_has_needed_it_for_a_si
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
+        paged=[
+            "07:43 pager sw2-h0/pod",
+            "07:43 alice-phone sw2-h0/pod",
+            "07:44 web-chat sw1-h0/pod",
+            "07:48 pager sw1-h0/pod",
+            "08:00 dave-phone sw2-h0/pod",
+        ],
     )
 
 
@@ -207,6 +230,7 @@ def test_a_report_that_becomes_a_page_counts_for_the_step_of_the_other_alerts():
             Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["02:45 boss-phone sw1-h0/app0", "02:46 boss-phone sw1-h0/app0", "02:49 boss-phone sw1-h0/app0"],
     )
 
 
@@ -220,6 +244,7 @@ def test_a_report_that_becomes_a_page_has_the_rule_of_the_alert_that_still_fires
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 14400)),
         fallback=("contact:boss", "ops-chat"),
+        paged=["17:30 carol-phone sw1-h1", "17:30 carol@example.org sw1-h1", "18:00 alice-phone sw1-h1"],
     )
 
 
@@ -232,6 +257,7 @@ def test_an_alert_that_started_again_and_reached_nobody_is_reported():
         Report(at("04:03:00"), "sw1/app", OK, started=at("03:58:02"), **alert),
         rules=(Rule("page", to=("contact:boss",)),),
         fallback=("contact:boss",),
+        paged=["03:22 boss-phone sw1/app"],
     )
 
 
@@ -249,6 +275,12 @@ def test_a_report_does_not_repeat_a_page_by_hand():
         Report(at("08:27:46.4"), "sw1-h1/app0", OK, key="alert3", format="pagerduty", labels={"severity": "critical"}),
         rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=[
+            "08:21 dave-phone sw1-h1/app0",
+            "08:21 web-chat sw1-h1/app0",
+            "08:22 boss-phone sw1-h1/app0",
+            "08:26 dave-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -300,6 +332,7 @@ def test_a_report_that_becomes_a_page_keeps_its_rule_if_that_still_pages():
             Rota("ops", ("alice", "bob", "carol"), 14400),
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["08:02 ops-chat sw1-h1/app0", "08:02 dave-phone sw1-h1/app0", "08:12 boss-phone sw1-h1/app0"],
     )
 
 
@@ -320,6 +353,7 @@ def test_the_step_of_a_report_is_not_attributed_to_another_rule():
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         fallback=("contact:boss", "ops-chat"),
+        paged=["11:36 ops-chat sw2-h0/app2", "11:37 ops-chat sw2-h0/app2", "12:21 alice-phone sw2-h0/app2"],
     )
 
 
@@ -349,6 +383,7 @@ def test_follower_that_reached_the_fallback_through_another_rule_is_not_reported
             Rota("ops", ("alice", "bob"), 28800),
             Rota("dba", ("dave",), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["08:24 dave-phone sw2", "08:48 dave-phone sw2-h0"],
     )
 
 
@@ -389,6 +424,14 @@ def test_chat_room_learns_once_that_nobody_was_reached_although_the_alerts_chang
             Rota("dba", ("dave", "erin"), 43200),
         ),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "15:43 bob@example.org sw1-h1/app0",
+            "15:52 ops-chat sw1-h1/app0",
+            "15:52 bob@example.org sw1-h1/app0",
+            "16:00 carol-phone sw1-h1/app0",
+            "16:00 carol@example.org sw1-h1/app0",
+            "18:00 alice-phone sw1-h1/app0",
+        ],
     )
 
 
@@ -423,6 +466,15 @@ def test_link_does_not_cover_a_listed_alert_that_fell_to_the_same_person_as_the_
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=[
+            "18:32 carol-phone sw1-h1/shared",
+            "18:32 carol@example.org sw1-h1/shared",
+            "18:42 erin@example.org sw1-h1/shared",
+            "19:02 pager sw1-h1/shared",
+            "19:32 pager sw1-h1/shared",
+            "20:02 pager sw1-h1/shared",
+            "20:32 pager sw1-h1/shared",
+        ],
     )
 
 
@@ -493,6 +545,7 @@ def test_no_further_page_is_queued_when_alerts_of_a_follower_end_before_delivery
         ),
         fallback=("noc",),
         flapping=(3, 600),
+        paged=["05:54 noc sw2", "06:00 alice-phone sw2"],
     )
 
 
@@ -508,4 +561,5 @@ def test_new_shift_of_the_fallback_is_paged_although_the_rule_that_paged_the_las
             Rota("ops", ("alice",), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 14400),
         ),
+        paged=["03:50 ops-chat sw2-h1/pod", "03:50 dave-phone sw2-h1/pod", "04:00 erin@example.org sw2-h1/pod"],
     )

@@ -34,13 +34,15 @@ REPORTS = (
 
 
 def test_only_the_team_of_the_cause_is_paged():
-    observations = assert_guarantee_holds(*REPORTS, **SITE)
+    observations = assert_guarantee_holds(*REPORTS, **SITE, paged=["10:00 dave-phone db1/sql"])
     assert list_pages(observations) == [("dave-phone", "db1/sql")]
 
 
 def test_the_team_of_a_follower_is_paged_if_that_of_the_cause_cannot_be_reached():
     outage = Outage(at("09:00:00"), at("11:00:00"), "dave-phone", rejects=True)
-    observations = assert_guarantee_holds(outage, *REPORTS, **SITE)
+    observations = assert_guarantee_holds(
+        outage, *REPORTS, **SITE, paged=["10:00 noc db1/sql", "10:00 web-chat web1/http"]
+    )
     assert ("web-chat", "db1/sql") in list_pages(observations)
 
 
@@ -64,6 +66,7 @@ def test_informed_person_gets_no_resolution_in_their_next_shift():
         ladders={
             "carol": (Channel("carol-phone", states=(WARNING,)), Channel("carol-call", states=(CRITICAL, UNKNOWN)))
         },
+        paged=["11:41 web-chat sw2-h0/sql"],
     )
 
 
@@ -76,6 +79,7 @@ def test_cancelled_follower_that_opens_again_is_still_left_to_its_cause():
         hosts=(Host("sw1-h3", parent="sw1", team="web"), Host("sw2-h0", parent="sw2", team="web")),
         database="sw2-h0/sql",
         page_followers=False,
+        paged=["05:40 alice-phone sw2-h0/sql", "05:50 bob@example.org sw2-h0/sql"],
     )
 
 
@@ -93,4 +97,10 @@ def test_handover_in_the_team_of_the_cause_does_not_page_the_teams_of_its_follow
         ),
         database="sw2-h0/sql",
         page_followers=False,
+        paged=[
+            "08:33 dave-phone sw2-h0/sql",
+            "08:45 alice-phone sw2-h0/sql",
+            "09:45 alice-phone sw2-h0/sql",
+            "10:06 dave-phone sw2-h0/sql",
+        ],
     )

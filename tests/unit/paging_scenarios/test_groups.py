@@ -40,6 +40,7 @@ def test_a_cause_is_paged_on_time_while_its_followers_wait():
         rules=(Rule("rule0", to=("pager",), after=300),),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
         resolve_delay=60,
+        paged=["07:56 pager sw1"],
     )
 
 
@@ -68,6 +69,19 @@ def test_a_follower_keeps_its_step_under_a_cause_that_has_paged_before():
         ),
         flapping=(3, 600),
         resolve_delay=300,
+        paged=[
+            "03:44 bob@example.org sw2-h0",
+            "03:45 bob@example.org core",
+            "04:02 carol-phone sw1-h1",
+            "04:02 carol@example.org sw1-h1",
+            "04:02 alice-phone sw1-h1",
+            "04:02 carol-phone core",
+            "04:02 carol@example.org core",
+            "04:02 alice-phone core",
+            "04:02 carol-phone sw2-h0",
+            "04:02 carol@example.org sw2-h0",
+            "04:02 alice-phone sw2-h0",
+        ],
     )
 
 
@@ -84,6 +98,16 @@ def test_a_cause_that_fails_again_during_the_escalation_of_its_followers_is_page
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         fallback=("contact:boss", "ops-chat"),
         resolve_delay=900,
+        paged=[
+            "07:42 ops-chat sw1-h0",
+            "07:42 web-chat sw1-h0",
+            "07:42 alice-phone sw1-h0",
+            "07:52 boss-phone sw1-h0",
+            "08:02 ops-chat sw1-h0",
+            "08:02 web-chat sw1-h0",
+            "08:02 boss-phone sw1-h0",
+            "08:02 alice-phone sw1-h0",
+        ],
     )
 
 
@@ -107,6 +131,7 @@ def test_muting_a_follower_does_not_restart_the_steps_of_its_cause():
             Rota("dba", ("dave", "erin"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         resolve_delay=900,
+        paged=["08:46 carol-phone sw1", "08:46 carol@example.org sw1", "08:56 alice-phone sw1", "09:06 boss-phone sw1"],
     )
 
 
@@ -121,6 +146,7 @@ def test_a_stale_link_to_a_cause_does_not_cover_a_short_failure():
         rules=(Rule("rule1", to=("rota:ops",)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
         resolve_delay=300,
+        paged=["12:44 alice-phone sw1-h2/sql"],
     )
 
 
@@ -136,6 +162,7 @@ def test_a_stale_link_to_a_cause_does_not_mute_a_short_failure():
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
         resolve_delay=300,
+        paged=["10:06 alice-phone sw2-h1/disk"],
     )
 
 
@@ -150,6 +177,7 @@ def test_a_page_about_the_cause_does_not_cover_a_follower_that_was_ok():
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
         resolve_delay=60,
+        paged=["14:31 alice-phone sw2-h1", "14:37 alice-phone sw2-h1/http"],
     )
 
 
@@ -163,6 +191,7 @@ def test_a_follower_that_a_delivered_page_counted_gets_no_second_one():
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), after=300),),
         hosts=(Host("sw2-h0", parent="sw2"), Host("sw2-h1", parent="sw2", team="dba")),
         resolve_delay=60,
+        paged=["11:44 ops-chat sw2-h0/http"],
     )
 
 
@@ -176,6 +205,7 @@ def test_a_follower_that_a_pending_page_counted_gets_no_second_one():
         rules=(Rule("rule0", to=("alarm:team",), after=300),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"), Host("sw1-h3", parent="sw1", team="web")),
         resolve_delay=60,
+        paged=["05:59 alice-phone sw1"],
     )
 
 
@@ -202,6 +232,7 @@ def test_a_chat_gets_one_fallback_page_for_all_teams():
         rotas=(Rota("ops", ("alice",), 14400), Rota("dba", ("dave", "erin"), 28800)),
         fallback=("contact:boss", "ops-chat"),
         resolve_delay=60,
+        paged=["15:31 alice-phone core", "16:00 dave-phone sw2-h0"],
     )
 
 
@@ -223,6 +254,17 @@ def test_a_rule_that_names_nobody_reminds_the_fallback_that_another_rule_paged()
         fallback=("contact:boss", "ops-chat"),
         resolve_delay=300,
         per_minute=1,
+        paged=[
+            "07:56 pager sw1-h1/http",
+            "07:56 alice-phone sw1-h1/http",
+            "07:56 pager sw2-h0/http",
+            "07:56 pager sw1-h2/http",
+            "07:56 alice-phone sw1-h2/http",
+            "07:56 pager sw1-h0/http",
+            "07:56 dave-phone sw1-h0/http",
+            "07:56 pager sw2-h0/sql",
+            "08:26 alice-phone sw1-h1/http",
+        ],
     )
 
 
@@ -238,6 +280,7 @@ def test_a_finished_escalation_does_not_start_again_outside_the_hours_of_its_rul
         ),
         hosts=(Host("sw1-h1", parent="sw1"),),
         resolve_delay=900,
+        paged=["17:54 ops-chat sw1-h1", "17:59 boss-phone sw1-h1", "17:59 alice-phone sw1-h1"],
     )
 
 
@@ -250,6 +293,7 @@ def test_a_follower_does_not_inherit_the_step_of_alarms_without_a_team():
         rules=(Rule("rule1", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"), Host("sw1-h3", parent="sw1")),
         resolve_delay=60,
+        paged=["06:11 alice-phone sw1", "06:22 boss-phone sw1-h0", "06:23 web-chat sw1-h0"],
     )
 
 
@@ -265,6 +309,7 @@ def test_a_former_cause_does_not_cover_a_problem_that_began_after_leaving_it():
         rules=(Rule("rule0", to=("rota:dba",), states=(CRITICAL, UNKNOWN)), Rule("rule2", to=("rota:ops",))),
         hosts=(Host("sw1-h21", parent="sw1", team="dba"),),
         resolve_delay=300,
+        paged=["03:43 dave-phone sw1", "03:43 alice-phone sw1"],
     )
 
 
@@ -277,6 +322,7 @@ def test_a_page_covers_a_new_follower_although_the_first_one_is_muted():
         rules=(Rule("rule0", to=("rota:dba",), team="dba", after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         resolve_delay=60,
+        paged=["12:17 dave-phone sw2-h0/disk", "12:48 dave-phone sw2-h0"],
     )
 
 
@@ -292,6 +338,7 @@ def test_a_follower_that_got_worse_while_the_sender_was_down_is_reported():
         rules=(Rule("rule0", to=("rota:ops",), after=120),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         resolve_delay=300,
+        paged=["11:44 alice-phone sw2-h0"],
     )
 
 
@@ -306,6 +353,7 @@ def test_a_late_follower_keeps_its_step_when_the_snooze_of_its_recovered_cause_e
         rules=(Rule("rule1", to=("ops-chat",), after=120, escalate=(Step(900, ("rota:ops",)),)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
         resolve_delay=900,
+        paged=["07:46 ops-chat sw1-h2", "07:55 ops-chat sw1-h2/http", "08:01 alice-phone sw1-h2/http"],
     )
 
 
@@ -323,6 +371,7 @@ def test_the_past_problem_of_a_follower_is_reported_to_its_own_team():
             Rota("dba", ("dave", "erin"), 28800),
         ),
         resolve_delay=900,
+        paged=["07:49 web-chat sw2-h0"],
     )
 
 
@@ -338,6 +387,7 @@ def test_a_shift_that_begins_during_the_wait_for_a_cause_does_not_delay_the_next
             Rota("dba", ("dave", "erin"), 14400),
         ),
         resolve_delay=60,
+        paged=["08:05 alice-phone sw1-h0/sql", "08:14 bob@example.org sw1-h0/sql"],
     )
 
 
@@ -354,6 +404,7 @@ def test_a_follower_that_returns_to_the_state_in_which_its_group_was_muted_stays
         rules=(Rule("rule0", to=("alarm:team", "ops-chat")),),
         hosts=(Host("sw2-h0", parent="sw2", team="net"), Host("sw2-h1", parent="sw2", team="dba")),
         resolve_delay=60,
+        paged=["08:07 alice-phone core"],
     )
 
 
@@ -376,6 +427,16 @@ def test_a_follower_does_not_wait_for_a_cause_that_has_been_paged():
         hosts=(Host("sw2-h0", parent="sw2", team="net"), Host("sw2-h1", parent="sw2", team="web")),
         resolve_delay=900,
         groups_bursts=True,
+        paged=[
+            "02:38 ops-chat sw2-h0/disk",
+            "02:38 alice-phone sw2-h0/disk",
+            "02:44 ops-chat sw2",
+            "02:44 alice-phone sw2",
+            "02:48 dave-phone sw2-h0/disk",
+            "02:54 dave-phone sw2",
+            "02:58 boss-phone sw2-h0/disk",
+            "03:04 boss-phone sw2",
+        ],
     )
 
 
@@ -388,6 +449,7 @@ def test_the_end_of_a_window_does_not_page_a_follower_of_a_cancelled_cause():
         rules=(Rule("rule2", to=("rota:ops",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
         resolve_delay=60,
+        paged=["15:56 alice-phone sw1"],
     )
 
 
@@ -401,6 +463,7 @@ def test_the_end_of_a_snooze_does_not_page_a_follower_of_a_cancelled_cause():
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
         resolve_delay=300,
+        paged=["05:43 alice-phone core"],
     )
 
 
@@ -432,6 +495,13 @@ def test_a_delay_rule_on_a_cause_does_not_restart_the_steps_of_its_followers():
         delays={"http": 120},
         resolve_delay=300,
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql"), "portal": ("shop",)},
+        paged=[
+            "06:43 bob@example.org sw1-h1/http",
+            "06:43 alice-phone sw1-h1/http",
+            "06:55 bob@example.org sw1-h1/http",
+            "06:55 alice-phone sw1-h1/http",
+            "07:12 boss-phone sw1-h1/http",
+        ],
     )
 
 
@@ -446,6 +516,7 @@ def test_the_end_of_a_snooze_that_covered_only_a_cancelled_follower_pages_nobody
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"), Host("sw1-h3", parent="sw1", team="dba")),
         resolve_delay=900,
+        paged=["18:39 alice-phone sw1"],
     )
 
 
@@ -476,6 +547,7 @@ def test_a_page_shows_the_state_of_a_follower_that_has_just_failed_again():
                 Channel("alice-call", after=180, states=(CRITICAL,)),
             )
         },
+        paged=["15:46 alice-sms sw1-h1", "15:51 alice-sms sw1-h2", "15:56 alice-sms shop", "15:59 alice-call shop"],
     )
 
 
@@ -488,6 +560,13 @@ def test_a_follower_keeps_its_step_when_its_host_leaves_the_group_with_it():
         rules=(Rule("rule0", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
         resolve_delay=300,
+        paged=[
+            "07:57 ops-chat sw1-h2",
+            "07:57 dave-phone sw1-h2",
+            "08:10 ops-chat sw1-h2/http",
+            "08:10 dave-phone sw1-h2/http",
+            "08:20 boss-phone sw1-h2/http",
+        ],
     )
 
 
@@ -510,6 +589,12 @@ def test_a_cause_is_not_reported_as_past_while_it_pages_for_its_followers():
         rules=(Rule("rule1", to=("rota:ops", "ops-chat")),),
         hosts=(Host("sw1-h45", parent="sw1", team="dba"),),
         resolve_delay=900,
+        paged=[
+            "13:17 ops-chat sw1-h45",
+            "13:17 alice-phone sw1-h45",
+            "13:23 dave-phone sw1-h45",
+            "13:33 boss-phone sw1-h45",
+        ],
     )
 
 
@@ -524,6 +609,12 @@ def test_a_check_does_not_rejoin_a_switch_that_its_host_has_ruled_out():
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         resolve_delay=60,
+        paged=[
+            "17:50 ops-chat sw2-h0/disk",
+            "17:57 ops-chat sw2-h0",
+            "18:50 ops-chat sw2-h0/disk",
+            "18:57 ops-chat sw2-h0",
+        ],
     )
 
 
@@ -540,6 +631,12 @@ def test_a_follower_keeps_its_step_when_its_cause_is_muted_after_it_has_left():
         Act(at("04:10:34"), "sw1", "cancel", on_cause=True),
         rules=(),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=[
+            "04:07 carol-phone sw1",
+            "04:07 carol@example.org sw1",
+            "04:10 web-chat sw1-h1/http",
+            "04:17 boss-phone sw1-h1/http",
+        ],
     )
 
 
@@ -569,6 +666,7 @@ def test_a_follower_that_was_paged_does_not_wait_for_its_cause_when_a_snooze_end
         rules=(),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
         resolve_delay=60,
+        paged=["12:05 bob@example.org sw2-h0"],
     )
 
 
@@ -582,6 +680,7 @@ def test_a_follower_that_was_paged_alone_is_not_paged_again_when_it_rejoins_its_
         rules=(Rule("rule0", to=("alarm:team",), after=30),),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
         resolve_delay=900,
+        paged=["11:53 web-chat sw2-h1/http", "11:54 web-chat sw2-h1"],
     )
 
 
@@ -605,6 +704,7 @@ def test_a_service_with_a_slow_clock_follows_its_host():
             Rota("dba", ("dave", "erin"), 43200),
         ),
         per_minute=2,
+        paged=["12:05 web-chat sw1-h3", "12:06 web-chat sw1-h3"],
     )
 
 
@@ -626,6 +726,13 @@ def test_a_causes_escalation_goes_on_when_the_follower_that_started_it_recovers(
         ),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice",), 28800), Rota("dba", ("dave", "erin"), 28800)),
+        paged=[
+            "11:38 ops-chat sw1-h2/app0",
+            "11:38 erin@example.org sw1-h2/app0",
+            "11:52 ops-chat sw1-h2",
+            "11:52 erin@example.org sw1-h2",
+            "11:52 boss-phone sw1-h2",
+        ],
     )
 
 
@@ -671,6 +778,13 @@ def test_a_follower_that_leaves_an_older_group_waits_for_its_own_next_step():
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+        paged=[
+            "07:53 alice-phone sw1",
+            "07:57 alice-phone sw1-h1",
+            "08:03 bob@example.org sw1",
+            "08:03 alice-phone sw1-h1/app0",
+            "08:03 bob@example.org sw1-h1/http",
+        ],
     )
 
 
@@ -697,6 +811,7 @@ def test_a_follower_keeps_its_step_when_its_cause_joins_another_group_during_a_r
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["07:52 ops-chat core", "08:00 alice-phone core"],
     )
 
 
@@ -712,6 +827,7 @@ def test_a_follower_that_falls_due_between_the_repairs_of_two_causes_is_reported
         Report(at("03:53:01.7"), "sw1", OK),
         rules=(Rule("rule1", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=["03:53 web-chat sw1-h1"],
     )
 
 
@@ -756,6 +872,7 @@ def test_a_cause_that_fails_again_while_its_follower_escalates_sends_one_message
         rules=(Rule("rule2", to=("ops-chat",), after=120, escalate=(Step(900, ("rota:ops",)),)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         resolve_delay=900,
+        paged=["07:44 ops-chat sw1-h0", "08:04 ops-chat sw1-h0", "08:04 alice-phone sw1-h0"],
     )
 
 
@@ -777,6 +894,7 @@ def test_an_undelivered_page_goes_on_under_a_cause_that_begins_after_the_hours()
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["07:58 boss-phone sw1-h1/sql"],
     )
 
 
@@ -793,6 +911,7 @@ def test_a_follower_that_turns_critical_under_a_new_cause_during_a_restart_is_re
         rules=(Rule("rule0", to=("rota:dba",), states=(CRITICAL, UNKNOWN)), Rule("rule2", to=("rota:ops",))),
         hosts=(Host("sw1-h21", parent="sw1", team="dba"),),
         resolve_delay=300,
+        paged=["03:43 dave-phone sw1", "03:43 alice-phone sw1"],
     )
 
 
@@ -806,6 +925,7 @@ def test_a_follower_that_leaves_its_group_after_the_hours_is_not_paged_to_the_ne
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800),
         ),
+        paged=["07:50 dave-phone sw2/disk"],
     )
 
 
@@ -826,6 +946,14 @@ def test_a_follower_keeps_its_step_if_its_former_cause_is_snoozed_after_it_has_m
             Rota("dba", ("dave",), 7200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         resolve_delay=300,
+        paged=[
+            "03:45 bob@example.org core",
+            "04:02 carol-phone sw1-h1",
+            "04:02 carol@example.org sw1-h1",
+            "04:02 alice-phone sw1-h1",
+            "04:29 carol-phone core",
+            "04:29 carol@example.org core",
+        ],
     )
 
 
@@ -862,6 +990,13 @@ def test_an_acknowledged_follower_owes_no_page_to_those_who_were_paged_about_its
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=[
+            "02:01 ops-chat sw2-h0",
+            "02:01 web-chat sw2-h0",
+            "02:06 alice-phone sw2-h0",
+            "02:11 boss-phone sw2-h0",
+            "02:21 boss-phone sw2-h0",
+        ],
     )
 
 
@@ -914,6 +1049,7 @@ def test_the_end_of_a_window_on_an_alert_sends_nothing_while_its_cause_is_in_ano
         rules=(Rule("rule0", to=("ops-chat",), escalate=(Step(300, ("rota:ops",)),), ack_timeout=1200),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice", "bob"), 7200), Rota("dba", ("dave", "erin"), 14400)),
+        paged=["11:54 ops-chat sw1-h2", "12:26 ops-chat sw1-h2", "12:31 alice-phone sw1-h2"],
     )
 
 
@@ -975,6 +1111,12 @@ def test_a_restarted_worker_knows_from_a_resolved_alarm_that_its_check_was_ok_af
         ),
         rules=(Rule("rule0", to=("rota:ops", "ops-chat"), after=300),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=[
+            "11:54 ops-chat sw2",
+            "11:54 alice-phone sw2",
+            "12:09 ops-chat sw2-h0/app3",
+            "12:09 alice-phone sw2-h0/app3",
+        ],
     )
 
 
@@ -1008,6 +1150,7 @@ def test_an_earlier_page_of_another_rule_does_not_cover_the_new_alert_of_a_follo
             Rota("ops", ("alice", "bob"), 43200),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["03:08 alice-phone sw1-h0", "03:12 alice-phone sw1-h0"],
     )
 
 
@@ -1064,6 +1207,13 @@ def test_fallback_is_paged_for_a_followers_alert_without_a_team_although_another
             Rota("dba", ("dave",), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "15:31 bob@example.org sw2",
+            "15:47 ops-chat sw2-h0/app0",
+            "15:47 boss-phone sw2-h0/app0",
+            "16:00 carol-phone sw2",
+            "16:00 carol@example.org sw2",
+        ],
     )
 
 
@@ -1101,6 +1251,7 @@ def test_end_of_a_cancellation_pages_once():
         ),
         hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 7200)),
+        paged=["01:30 alice-phone sw1-h3", "01:35 bob@example.org sw1-h3", "01:45 boss-phone sw1-h3"],
     )
 
 
@@ -1120,6 +1271,7 @@ def test_group_stays_acknowledged_when_the_acknowledgement_of_a_follower_expires
         Window(at("03:17:17"), at("03:21:58"), "sw1-h1"),
         rules=(Rule("rule0", to=("pager",), states=(CRITICAL,), after=300, ack_timeout=1200, broken_template=True),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=["03:22 pager sw1-h1"],
     )
 
 
@@ -1136,6 +1288,7 @@ def test_next_shift_is_not_paged_for_a_follower_that_left_its_group_after_hours(
             Rota("dba", ("dave", "erin"), 28800),
         ),
         resolve_delay=900,
+        paged=["07:50 dave-phone sw2/disk", "07:50 web-chat sw2-h0"],
     )
 
 
@@ -1157,6 +1310,7 @@ def test_an_alarm_that_joined_a_group_after_hours_gets_no_handover_page():
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["07:59 boss-phone sw1-h1/sql"],
     )
 
 
@@ -1209,6 +1363,7 @@ def test_firing_alert_is_paged_right_after_a_report_about_an_ended_one():
             Rota("ops", ("alice", "bob", "carol"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["11:58 ops-chat sw1-h1/app3", "11:58 erin@example.org sw1-h1/app3", "11:58 web-chat sw1-h1/app3"],
     )
 
 
@@ -1224,6 +1379,7 @@ def test_past_follower_is_reported_although_its_cause_blinks_and_is_snoozed():
         Act(at("07:53:16.514"), "sw1", "snooze", duration=1800),
         rules=(Rule("rule0", to=("ops-chat",), states=(CRITICAL,), after=120),),
         hosts=(Host("sw1-h0", parent="sw1", team="net"),),
+        paged=["07:59 ops-chat sw1-h0"],
     )
 
 
@@ -1265,6 +1421,7 @@ def test_expired_alert_returns_as_a_follower_after_a_restart_of_the_worker():
             ),
         ),
         hosts=(Host("sw1-h3", parent="sw1", team="dba"),),
+        paged=["01:39 alice-phone sw1-h3", "01:54 bob@example.org sw1-h3"],
     )
 
 
@@ -1284,6 +1441,7 @@ def test_cause_that_fails_again_after_an_acknowledgement_gets_a_new_page():
             Rule("rule1", to=("ops-chat",), after=30),
         ),
         hosts=(Host("sw2-h1", parent="sw2", team="dba"),),
+        paged=["05:50 pager sw2", "05:50 ops-chat sw2"],
     )
 
 
@@ -1325,6 +1483,7 @@ def test_acknowledged_follower_is_not_paged_alone_to_those_who_know_of_its_cause
             Rota("ops", ("alice", "bob", "carol"), 43200),
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=["08:11 alice-phone sw1-h0", "08:21 bob@example.org sw1-h0", "08:31 boss-phone sw1-h0"],
     )
 
 
@@ -1348,6 +1507,7 @@ def test_cause_is_paged_again_after_the_report_about_its_former_follower():
         Report(at("17:52:51.1"), "sw1", CRITICAL),
         rules=(),
         hosts=(Host("sw1-h2", parent="sw1", team="web"),),
+        paged=["17:52 alice-phone sw1", "17:57 bob@example.org sw1"],
     )
 
 
@@ -1365,6 +1525,14 @@ def test_ungrouped_alarm_reaches_the_fallback_in_time_when_its_cause_had_used_up
             Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         fallback=("contact:boss",),
+        paged=[
+            "06:39 ops-chat sw1",
+            "06:42 boss-phone sw1",
+            "07:15 ops-chat sw1-h1",
+            "07:15 alice-phone sw1-h1",
+            "07:18 boss-phone sw1-h1",
+            "08:00 bob@example.org sw1-h1",
+        ],
     )
 
 
@@ -1383,6 +1551,14 @@ def test_ungrouped_alarm_reaches_the_fallback_in_time_although_its_cause_was_ack
             Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         fallback=("contact:boss",),
+        paged=[
+            "06:39 ops-chat sw1",
+            "06:42 boss-phone sw1",
+            "07:15 ops-chat sw1-h1",
+            "07:15 alice-phone sw1-h1",
+            "07:18 boss-phone sw1-h1",
+            "08:00 bob@example.org sw1-h1",
+        ],
     )
 
 
@@ -1396,6 +1572,7 @@ def test_an_escalation_after_an_acknowledgement_does_not_reuse_a_page_from_durin
         SaveRule(at("07:56:39.8"), replace(rule, after=300)),
         rules=(rule,),
         hosts=(Host("sw2-h1", parent="sw2", team="web"),),
+        paged=["07:57 alice-phone sw2", "08:07 boss-phone sw2"],
     )
 
 
@@ -1408,6 +1585,7 @@ def test_a_new_rule_sends_one_page_for_a_cause_and_a_follower_that_another_rule_
         Report(at("10:30:00"), "db1", OK),
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,), after=120),),
         hosts=(Host("db1", "sw1", "dba"),),
+        paged=["10:02 alice-phone db1/app", "10:05 pager db1"],
     )
     assert list_pages(observations) == [("alice-phone", "db1/app"), ("pager", "db1")]
 
@@ -1421,6 +1599,7 @@ def test_a_page_goes_on_to_the_next_channel_about_the_same_alarm_after_that_has_
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
         hosts=(Host("db1", "sw1", "dba"),),
         ladders={"alice": (Channel("alice-sms"), Channel("alice-call", after=240))},
+        paged=["10:00 alice-sms db1/app"],
     )
     assert list_pages(observations) == [("alice-sms", "db1/app"), ("alice-call", "db1/app")]
 
@@ -1438,6 +1617,7 @@ def test_a_cause_and_its_follower_that_both_come_back_share_one_page():
         Report(at("10:08:00"), "db1/app", OK),
         rules=(Rule("page", to=("rota:ops",)),),
         hosts=(Host("db1", "sw1", "dba"),),
+        paged=["10:00 alice-phone db1", "10:05 alice-phone db1"],
     )
     assert list_pages(observations) == [("alice-phone", "db1")] * 2
 
@@ -1452,6 +1632,7 @@ def test_a_follower_that_was_only_a_warning_for_a_moment_keeps_its_cause():
         Report(at("10:08:00"), "db1/app", OK),
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
         hosts=(Host("db1", "sw1", "dba"),),
+        paged=["10:00 alice-phone db1"],
     )
     assert list_pages(observations) == [("alice-phone", "db1")]
 
@@ -1465,6 +1646,7 @@ def test_an_alert_that_was_ok_since_the_cause_began_pages_although_another_alert
         Report(at("10:04:00"), "db1/app", CRITICAL, key="a"),
         rules=(Rule("page", to=("rota:ops",), states=(CRITICAL,)),),
         hosts=(Host("db1", "sw1", "dba"),),
+        paged=["10:00 alice-phone db1", "10:04 alice-phone db1/app"],
     )
     assert list_pages(observations)[:2] == [("alice-phone", "db1"), ("alice-phone", "db1/app")]
 
@@ -1479,6 +1661,7 @@ def test_a_problem_that_a_repair_ended_is_not_reported_long_afterwards():
         Restart(at("10:22:00"), at("10:22:01")),
         rules=(Rule("page", to=("rota:ops",)),),
         hosts=(Host("db1", "sw1", "dba"),),
+        paged=["10:01 alice-phone db1/app"],
     )
     assert len(observations.messages) == 1
 
@@ -1510,6 +1693,7 @@ def test_alerts_of_one_alarm_keep_their_own_escalation_together():
         Override(at("05:07:35"), at("05:52:17"), "ops", "erin"),
         rules=(Rule("rule0", to=("rota:ops",), after=120),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=["05:06 alice-phone sw1-h2/app0", "05:07 erin@example.org sw1-h2/app0"],
     )
 
 
@@ -1541,6 +1725,7 @@ def test_flapping_cause_shares_its_reminder_with_a_follower_of_another_team():
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice",), 43200), Rota("dba", ("dave", "erin"), 14400)),
         flapping=(3, 600),
+        paged=["11:30 ops-chat sw1", "11:30 alice-phone sw1"],
     )
 
 
@@ -1562,6 +1747,7 @@ def test_business_service_that_comes_back_waits_for_its_first_cause():
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+        paged=["17:32 alice-phone shop", "17:45 alice-phone sw2-h0/sql"],
     )
 
 
@@ -1572,6 +1758,13 @@ def test_new_shift_gets_one_page_for_a_cause_and_an_older_follower():
         Override(at("14:35:07"), at("15:24:50"), "ops", "boss"),
         rules=(Rule("rule2", to=("rota:ops", "ops-chat")),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=[
+            "14:33 ops-chat sw1-h1",
+            "14:33 alice-phone sw1-h1",
+            "14:35 ops-chat sw1",
+            "14:35 boss-phone sw1",
+            "15:24 alice-phone sw1",
+        ],
     )
 
 
@@ -1625,6 +1818,7 @@ def test_end_of_a_window_pages_once_for_a_cause_and_an_older_follower():
         ),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h3", parent="sw1", team="net"),),
+        paged=["14:29 alice-phone sw1-h3/app0", "14:32 alice-phone sw1-h3", "14:38 alice-phone sw1-h3"],
     )
 
 
@@ -1639,6 +1833,12 @@ def test_reminder_is_on_time_when_two_escalations_come_together_under_a_cause():
         Report(at("10:19:17.7"), "sw1-h2", OK),
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), repeat=1800),),
         hosts=(Host("sw1-h2", parent="sw1", team="dba"),),
+        paged=[
+            "09:52 dave-phone sw1-h2/http",
+            "09:55 dave-phone sw1-h2/queue",
+            "10:02 boss-phone sw1-h2/http",
+            "10:05 boss-phone sw1-h2/queue",
+        ],
     )
 
 
@@ -1655,6 +1855,7 @@ def test_link_in_the_page_about_a_cause_leaves_an_older_follower_its_escalation(
             Rota("ops", ("alice", "bob", "carol"), 7200),
             Rota("dba", ("dave", "erin"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["11:28 dave-phone sw1-h0/app0", "11:30 dave-phone sw1"],
     )
 
 
@@ -1675,6 +1876,7 @@ def test_business_service_pages_when_a_window_takes_it_from_a_member_that_is_bac
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+        paged=["11:43 web-chat sw2-h0/sql", "11:45 web-chat sw2-h0/sql", "12:25 web-chat sw2-h0/sql"],
     )
 
 
@@ -1699,4 +1901,14 @@ def test_crash_loop_that_has_left_its_cause_takes_its_next_step_on_time():
         ),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
+        paged=[
+            "17:53 ops-chat sw1",
+            "17:53 bob@example.org sw1",
+            "18:08 carol-phone sw1",
+            "18:08 carol@example.org sw1",
+            "18:08 carol-phone sw1-h1/disk",
+            "18:08 carol@example.org sw1-h1/disk",
+            "18:09 carol-phone sw1-h1",
+            "18:09 carol@example.org sw1-h1",
+        ],
     )

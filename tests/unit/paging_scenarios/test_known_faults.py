@@ -35,6 +35,7 @@ def test_a_past_follower_is_reported_although_a_window_on_its_cause_began_during
         Report(at("10:40:00"), "sw1", OK),
         rules=(Rule("page", to=("rota:dba",), team="dba"),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=["10:30 dave-phone db1"],
     )
 
 
@@ -51,6 +52,12 @@ def test_a_step_is_on_time_for_an_alarm_that_changed_its_cause_while_the_sender_
         Report(at("10:40:00"), "db1/sql", OK),
         rules=(Rule("page", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=[
+            "10:00 dave-phone db1",
+            "10:08 alice-phone core",
+            "10:10 boss-phone db1/sql",
+            "10:13 dave-phone db1/sql",
+        ],
     )
 
 
@@ -64,6 +71,7 @@ def test_a_step_is_on_time_for_an_alarm_that_joined_a_group_during_a_repair_and_
         rules=(Rule("page", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("db1", parent="sw1", team="net"),),
         rotas=(Rota("ops", ("alice",), 43200, hours=DAYTIME), Rota("dba", ("dave",), 43200, hours=DAYTIME)),
+        paged=["08:00 alice-phone db1", "08:07 alice-phone db1/sql", "08:08 boss-phone db1/sql"],
     )
 
 
@@ -75,6 +83,7 @@ def test_the_one_page_about_a_snoozed_follower_names_its_cause():
         Act(at("15:58:40.67"), "db1/app0", "snooze", duration=600),
         rules=(Rule("page", to=("alarm:team",), after=120),),
         hosts=(Host("db1", parent="sw2", team="dba"),),
+        paged=["15:34 dave-phone db1", "16:08 dave-phone db1/app0"],
     )
 
 
@@ -92,6 +101,7 @@ def test_the_first_alert_of_a_prometheus_with_a_slow_clock_is_paged_through_its_
         Report(at("10:30:00"), "db1", OK),
         rules=(Rule("page", to=("alarm:team",)),),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=["10:01 dave-phone db1"],
     )
 
 
@@ -107,6 +117,13 @@ def test_a_ladder_stops_when_its_rule_is_edited_just_before_the_next_channel():
         fallback=("contact:boss", "ops-chat"),
         per_minute=1,
         ladders={"boss": (Channel("boss-phone"), Channel("boss-sms"), Channel("boss-call", after=1200))},
+        paged=[
+            "17:44 boss-sms web1/app0",
+            "18:44 boss-sms web1/app0",
+            "19:44 boss-sms web1/app0",
+            "20:44 boss-phone web1/app0",
+            "20:44 boss-sms web1/app0",
+        ],
     )
 
 
@@ -117,6 +134,7 @@ def test_alerts_that_join_within_seconds_of_each_other_share_one_page():
         Report(at("10:30:00"), "db1/app0", OK),
         rules=(Rule("page", to=("rota:ops",), after=30),),
         hosts=(Host("db1", parent="sw1"),),
+        paged=["10:00 alice-phone db1/app0"],
     )
     pages = [message for message in observations.messages if message.is_page]
     assert sum("alert2" in page.alerts for page in pages) == 1

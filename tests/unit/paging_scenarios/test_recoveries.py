@@ -62,6 +62,7 @@ def test_followers_that_remain_after_their_cause_has_recovered_share_one_page():
         Report(at("10:10:00"), "db1", OK),
         *(Report(at("10:40:00"), service, OK) for service in SERVICES),
         **SITE,
+        paged=["10:00 alice-phone db1", "10:16 alice-phone db1/sql"],
     )
     assert len(list_pages(observations)) == 2
 
@@ -72,6 +73,7 @@ def test_the_end_of_a_critical_alert_is_reported_although_its_warning_stays():
         Report(at("10:01:00"), "db1/disk", CRITICAL, key="full"),
         Report(at("10:10:00"), "db1/disk", OK, key="full"),
         **SITE | {"rules": (Rule("page", to=("rota:ops",), states=(CRITICAL,)),)},
+        paged=["10:01 alice-phone db1/disk"],
     )
     assert [message.is_page for message in observations.messages] == [True, False]
 
@@ -85,6 +87,7 @@ def test_a_cause_that_is_briefly_ok_when_its_reminder_is_due_sends_only_one():
         Report(at("10:40:00"), "db1/disk", OK),
         Report(at("10:40:01"), "db1", OK),
         **SITE | {"rules": (Rule("page", to=("rota:ops",), repeat=1800),), "resolve_delay": 900},
+        paged=["10:00 alice-phone db1"],
     )
     assert len(list_pages(observations)) == 2
 
@@ -98,6 +101,7 @@ def test_followers_that_remain_share_one_page_even_if_they_form_several_groups_o
         *(Report(at("10:40:00"), service, OK) for service in services),
         groups_bursts=True,
         **SITE | {"hosts": (Host("db1", parent="sw1"), Host("web1", parent="sw1"))},
+        paged=["10:00 alice-phone sw1", "10:16 alice-phone db1/http"],
     )
     assert len(list_pages(observations)) == 2
 
@@ -110,6 +114,7 @@ def test_a_group_of_similar_alerts_that_returns_is_announced_as_back():
         *(Report(at("10:20:00"), pod, OK) for pod in PODS),
         groups_bursts=True,
         **SITE,
+        paged=["10:00 alice-phone web1/pod", "10:06 alice-phone web4/pod"],
     )
     _, second = (message for message in observations.messages if message.is_page)
     assert "back" in second.subject
@@ -140,6 +145,13 @@ def test_a_follower_that_moves_to_another_cause_gets_time_to_recover_with_the_fi
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+        paged=[
+            "17:40 ops-chat sw2-h0/sql",
+            "17:40 dave-phone sw2-h0/sql",
+            "17:40 web-chat shop",
+            "17:41 ops-chat sw1-h1/http",
+            "17:41 web-chat sw1-h1/http",
+        ],
     )
 
 
@@ -159,6 +171,14 @@ def test_a_follower_that_left_its_group_before_it_was_due_starts_its_own_ladder(
         flapping=(3, 600),
         delays={"http": 120},
         ladders={"bob": (Channel("bob@example.org"), Channel("bob-sms"), Channel("bob-call", after=1200))},
+        paged=[
+            "07:57 alice-phone sw1",
+            "08:00 bob@example.org sw1",
+            "08:00 bob-sms sw1",
+            "08:04 bob@example.org sw1-h0/http",
+            "08:04 bob-sms sw1-h0/http",
+            "08:20 bob-call sw1",
+        ],
     )
 
 
@@ -181,6 +201,14 @@ def test_alarms_that_outlasted_a_cause_keep_their_shared_escalation_under_a_late
         hosts=(Host("sw2-h0", parent="sw2", team="web"), Host("sw2-h1", parent="sw2", team="web")),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave",), 28800)),
         fallback=("contact:boss", "ops-chat"),
+        paged=[
+            "07:46 ops-chat sw2-h1",
+            "07:46 alice-phone sw2-h1",
+            "07:48 ops-chat sw2",
+            "07:48 alice-phone sw2",
+            "07:55 alice-phone sw2-h0",
+            "07:58 boss-phone sw2-h0",
+        ],
     )
 
 
@@ -210,6 +238,7 @@ def test_an_alert_that_starts_again_after_its_cause_has_recovered_is_paged_at_on
         ),
         rules=(Rule("rule0", to=("contact:alice",)),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
+        paged=["07:57 alice-phone sw2", "08:37 alice-phone sw2-h1/app0"],
     )
 
 
@@ -222,6 +251,7 @@ def test_a_check_that_fails_again_after_its_cause_has_recovered_is_paged_at_once
         Report(at("10:05:00.2"), "db1", CRITICAL),
         rules=(Rule("page", to=("rota:ops",)), Rule("varied967", to=("ops-chat",), after=120)),
         hosts=(Host("db1", parent="sw1", team="dba"),),
+        paged=["10:00 alice-phone db1", "10:01 alice-phone sw1", "10:05 alice-phone db1", "10:05 ops-chat db1"],
     )
 
 
@@ -251,6 +281,7 @@ def test_an_expired_alert_that_returns_after_its_cause_has_recovered_is_paged_at
         ),
         rules=(Rule("varied386", to=("pager",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["02:08 pager sw2-h0", "02:20 pager sw2-h0/app0"],
     )
 
 
@@ -270,6 +301,7 @@ def test_an_alert_that_outlasted_a_cause_shares_its_page_with_a_later_one_of_its
         ),
         rules=(Rule("rule0", to=("alarm:team",), hours=(at("14:24:00"), at("23:00:00"))),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
+        paged=["14:24 web-chat sw1-h0/app0", "14:24 alice-phone sw1-h0/app0"],
     )
 
 
@@ -298,6 +330,7 @@ def test_a_page_that_does_not_show_the_state_of_a_follower_does_not_cover_a_late
         ),
         rules=(Rule("rule1", to=("rota:ops",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["10:04 alice-phone sw2-h0/app2", "10:08 alice-phone sw2-h0", "10:24 alice-phone sw2-h0/app2"],
     )
 
 
@@ -321,6 +354,7 @@ def test_a_reminder_about_followers_that_outlast_their_cause_is_not_called_a_new
             Rota("dba", ("dave", "erin"), 28800),
         ),
         database="sw2-h0/sql",
+        paged=["08:14 web-chat sw2-h0/sql", "08:14 erin@example.org sw2-h0/sql"],
     )
 
 
@@ -344,6 +378,7 @@ def test_a_follower_that_keeps_returning_with_its_cause_does_not_page_again():
             Host("shop", team="web"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql")},
+        paged=["15:53 alice-phone sw1-h0", "16:03 alice-phone sw1-h0", "16:24 alice-phone sw1-h0"],
     )
 
 
@@ -400,6 +435,7 @@ def test_acknowledging_a_cause_that_fails_again_does_not_mute_its_former_followe
             Rota("ops", ("alice", "bob", "carol"), 28800),
             Rota("dba", ("dave",), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["07:37 alice-phone sw2-h1/app0", "07:47 bob@example.org sw2-h1/app0"],
     )
 
 
@@ -413,6 +449,7 @@ def test_wait_after_a_recovery_does_not_delay_the_step_after_an_acknowledged_han
         rules=(Rule("rule0", to=("alarm:team",), escalate=(Step(600, ("contact:boss",)),), ack_timeout=300),),
         hosts=(Host("sw2-h1", parent="sw2", team="net"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 43200), Rota("dba", ("dave", "erin"), 43200)),
+        paged=["04:11 alice-phone sw2", "04:28 bob@example.org sw2-h1", "04:34 boss-phone sw2-h1"],
     )
 
 
@@ -434,6 +471,7 @@ def test_new_alert_of_an_older_follower_shares_its_reminders():
         Report(at("17:43:04"), "sw2-h0", OK),
         rules=(Rule("rule0", to=("ops-chat",)),),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
+        paged=["17:19 ops-chat sw2-h0/app0", "17:20 ops-chat sw2-h0", "17:20 ops-chat sw2-h0/app0"],
     )
 
 
@@ -521,6 +559,18 @@ def test_follower_that_shared_a_page_is_paged_again_when_it_returns_after_its_re
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave", "erin"), 43200),
         ),
+        paged=[
+            "03:48 boss-phone sw2-h0/app0",
+            "03:48 ops-chat sw2-h0/app0",
+            "03:49 boss-phone sw2",
+            "03:49 ops-chat sw2",
+            "03:53 dave-phone sw2",
+            "04:06 boss-phone sw2-h1",
+            "04:06 ops-chat sw2-h1",
+            "04:06 dave-phone sw2-h0/app0",
+            "04:18 ops-chat sw2-h0/app0",
+            "04:18 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -545,6 +595,12 @@ def test_wait_after_a_recovery_does_not_delay_the_step_after_an_update_about_the
             Rule("rule1", to=("contact:alice",), after=300, escalate=(Step(900, ("contact:alice", "contact:bob")),)),
         ),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        paged=[
+            "15:49 dave-phone sw1-h0",
+            "16:16 dave-phone sw1-h0/app9",
+            "16:16 alice-phone sw1-h0/app9",
+            "16:26 bob@example.org sw1-h0/app9",
+        ],
     )
 
 
@@ -564,6 +620,7 @@ def test_alert_that_ended_under_a_younger_cause_is_not_reported_when_that_cause_
         Report(at("08:34:01.5"), "sw1-h1/app0", OK, key="alert4", team="web"),
         rules=(Rule("varied44", to=("pager",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
+        paged=["08:21 pager sw1-h1/app0", "08:23 pager sw1-h1"],
     )
 
 
@@ -620,6 +677,7 @@ def test_resolution_does_not_list_the_older_alarm_of_a_check_that_fails_again():
         ),
         rules=(Rule("rule0", to=("rota:ops",), after=30),),
         hosts=(Host("sw1-h1", parent="sw1", team="net"),),
+        paged=["07:41 alice-phone sw1", "08:15 alice-phone sw1", "08:29 alice-phone sw1-h1/app0"],
     )
 
 
@@ -634,4 +692,5 @@ def test_postponed_resolution_does_not_go_to_a_shift_that_has_ended():
         rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("rota:dba",), states=(CRITICAL, UNKNOWN), after=300)),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"), Host("sw1-h2", parent="sw1", team="dba")),
         groups_bursts=True,
+        paged=["09:11 pager sw1-h2/pod", "09:16 pager sw1-h1/pod", "09:21 pager sw1-h1/pod"],
     )

@@ -42,12 +42,16 @@ def test_a_second_cluster_pages_although_the_first_is_acknowledged():
 def test_a_restart_of_prometheus_pages_nobody():
     direct = replace(ALERT, format="prometheus", expires=380)
     restarted = replace(direct, at=300, started=300, expires=580)
-    assert len(list_pages(assert_guarantee_holds(direct, ACK, restarted, rules=RULES))) == 1
+    assert (
+        len(list_pages(assert_guarantee_holds(direct, ACK, restarted, rules=RULES, paged=["00:01 pager sw1/app"]))) == 1
+    )
 
 
 def test_the_page_goes_out_although_one_replica_recovers_before_it_is_due():
     first, second = replace(ALERT, replica="a"), replace(ALERT, at=101, replica="b")
-    observations = assert_guarantee_holds(first, second, replace(second, at=102, state=OK), rules=RULES)
+    observations = assert_guarantee_holds(
+        first, second, replace(second, at=102, state=OK), rules=RULES, paged=["00:01 pager sw1/app"]
+    )
     assert len(list_pages(observations)) == 1
 
 
@@ -75,6 +79,7 @@ def test_an_alert_that_starts_again_after_the_hours_of_its_rule_waits():
         ),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), hours=(at("01:00:00"), at("07:49:00"))),),
         hosts=(Host("sw1-h0", parent="sw1", team="dba"),),
+        paged=["07:47 ops-chat sw1-h0/app0", "07:47 dave-phone sw1-h0/app0"],
     )
 
 
@@ -114,6 +119,16 @@ def test_an_alert_that_returns_shares_the_next_summary():
         ),
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=[
+            "02:05 ops-chat sw2-h0/app0",
+            "02:05 web-chat sw2-h0/app0",
+            "02:10 ops-chat sw2-h0/app0",
+            "02:10 web-chat sw2-h0/app0",
+            "02:15 boss-phone sw2-h0/app0",
+            "02:17 ops-chat sw2-h0/app0",
+            "02:17 web-chat sw2-h0/app0",
+            "02:22 boss-phone sw2-h0/app0",
+        ],
     )
 
 
@@ -128,6 +143,7 @@ def test_a_cancelled_alarm_opens_again_while_one_replica_reports_its_alert():
         Report(at("00:01:42"), "sw1/app", OK, key="a", format="alertmanager", replica="b", started=at("00:01:40")),
         Act(at("00:07:42.207"), "sw1/app", "cancel", on_cause=True),
         rules=(Rule("page", to=("pager",)),),
+        paged=["00:01 pager sw1/app"],
     )
 
 
@@ -208,6 +224,7 @@ def test_nobody_gets_a_second_resolution_after_the_end_of_their_own_alert():
         ladders={
             "bob": (Channel("bob@example.org", states=(WARNING,)), Channel("bob-call", states=(CRITICAL, UNKNOWN)))
         },
+        paged=["12:08 alice-phone sw2-h1/app5"],
     )
 
 

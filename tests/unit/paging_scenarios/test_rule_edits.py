@@ -53,6 +53,14 @@ def test_a_second_rule_does_not_page_again_those_who_know_of_the_problem():
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 7200)),
+        paged=[
+            "05:34 carol-phone sw2-h0/sql",
+            "05:34 carol@example.org sw2-h0/sql",
+            "05:42 carol-phone sw2-h0/sql",
+            "05:42 carol@example.org sw2-h0/sql",
+            "05:57 alice-phone sw2-h0/sql",
+            "06:00 bob@example.org sw2-h0/sql",
+        ],
     )
 
 
@@ -65,6 +73,7 @@ def test_a_follower_that_an_edit_adds_to_a_rule_is_covered_by_the_page_about_its
         rules=(Rule("rule0", to=("alarm:team",), states=(CRITICAL,)),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"), Host("sw1-h3", parent="sw1", team="net")),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave", "erin"), 7200)),
+        paged=["17:49 carol-phone sw1", "17:49 carol@example.org sw1", "18:07 ops-chat sw1", "18:09 web-chat sw1-h1"],
     )
 
 
@@ -85,6 +94,7 @@ def test_a_follower_that_waits_for_a_recovery_is_named_in_a_page_that_is_sent_an
             Host("portal", team="dba"),
         ),
         business_services={"shop": ("sw1-h0", "sw1-h1/http", "sw2-h0/sql"), "portal": ("shop",)},
+        paged=["15:59 web-chat shop", "16:34 pager sw1-h1/http"],
     )
 
 
@@ -97,6 +107,7 @@ def test_failures_from_before_a_new_rule_count_for_all_alerts_of_the_alarm():
         rules=(),
         hosts=(Host("sw2-h0", parent="sw2", team="dba"),),
         page_followers=False,
+        paged=["08:45 ops-chat sw2-h0/app0", "08:45 alice-phone sw2-h0/app0"],
     )
 
 
@@ -110,6 +121,7 @@ def test_an_acknowledgement_ends_with_the_problem_of_a_rule_that_was_added_after
         rules=(),
         hosts=(Host("sw1-h2", parent="sw1"),),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave", "erin"), 14400)),
+        paged=["05:16 carol-phone sw1-h2/http", "05:16 carol@example.org sw1-h2/http"],
     )
 
 
@@ -122,6 +134,7 @@ def test_a_new_rule_respects_the_earlier_cancellation_of_a_followers_cause():
         SaveRule(at("11:55:54.1"), Rule("rule1", to=("alarm:team", "ops-chat"))),
         rules=(Rule("rule0", to=("alarm:team",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=["11:37 alice-phone sw1"],
     )
 
 
@@ -162,6 +175,12 @@ def test_an_acknowledgement_from_a_page_leaves_an_alert_that_only_a_later_rule_p
             Rota("ops", ("alice", "bob", "carol"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("06:00:00"), at("22:00:00"))),
         ),
+        paged=[
+            "17:53 web-chat sw1-h1/app2",
+            "18:10 alice-phone sw1-h1/app2",
+            "18:25 bob@example.org sw1-h1/app2",
+            "18:35 boss-phone sw1-h1/app2",
+        ],
     )
 
 
@@ -191,6 +210,12 @@ def test_the_link_for_an_ended_alert_does_not_snooze_another():
         SaveRule(at("15:14:18.3"), Rule("rule2", to=("alarm:team",))),
         rules=(Rule("rule1", to=("pager",), label="severity:critical"),),
         hosts=(Host("sw1-h1", parent="sw1", team="web"),),
+        paged=[
+            "14:51 pager sw1-h1/app0",
+            "15:00 dave-phone sw1-h1/app0",
+            "15:00 alice-phone sw1-h1/app0",
+            "15:14 web-chat sw1-h1/app0",
+        ],
     )
 
 
@@ -210,6 +235,12 @@ def test_new_rule_does_not_page_those_again_who_were_paged_before_the_state_impr
             ),
         ),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
+        paged=[
+            "03:35 ops-chat sw2-h0/sql",
+            "03:35 alice-phone sw2-h0/sql",
+            "03:50 dave-phone sw2-h0/sql",
+            "04:00 boss-phone sw2-h0/sql",
+        ],
     )
 
 
@@ -223,6 +254,12 @@ def test_link_from_before_an_edit_does_not_mute_a_later_alert_of_the_new_recipie
         rules=(Rule("rule0", to=("rota:dba",)),),
         hosts=(Host("sw1-h1", parent="sw1", team="dba"),),
         fallback=("contact:boss",),
+        paged=[
+            "14:01 carol-phone sw1-h1/app0",
+            "14:01 carol@example.org sw1-h1/app0",
+            "14:03 ops-chat sw1-h1/app0",
+            "14:08 ops-chat sw1-h1/app0",
+        ],
     )
 
 
@@ -250,6 +287,7 @@ def test_link_of_a_deleted_rule_does_not_mute_a_cause_that_it_never_paged_for():
             Rota("dba", ("dave",), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         fallback=("noc",),
+        paged=["10:52 bob@example.org sw2", "10:53 ops-chat sw2", "10:53 alice-phone sw2", "10:56 noc sw2"],
     )
 
 
@@ -261,6 +299,7 @@ def test_link_in_the_page_about_a_cause_covers_a_follower_that_has_left_it():
         Act(at("05:46:47.398"), "sw2-h0", "ack", from_page="web-chat"),
         rules=(Rule("rule0", to=("alarm:team",), after=120, escalate=(Step(600, ("contact:boss",)),)),),
         hosts=(Host("sw2-h0", parent="sw2", team="web"),),
+        paged=["05:40 web-chat sw2-h0"],
     )
 
 
@@ -296,6 +335,7 @@ def test_resolution_comes_from_the_rule_that_named_a_person_directly():
             Rota("ops", ("alice", "bob"), 7200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
+        paged=["17:40 alice-phone sw1-h2/pod", "17:50 bob@example.org sw1-h2/pod"],
     )
 
 
@@ -327,6 +367,13 @@ def test_link_from_before_an_edit_does_not_mute_a_cause_that_the_rule_matches_si
                 Channel("alice-call", after=180, states=(CRITICAL,)),
             )
         },
+        paged=[
+            "10:56 alice-sms sw1",
+            "10:56 bob@example.org sw1-h2/app0",
+            "10:56 web-chat sw1-h2/app0",
+            "10:58 dave-phone sw1",
+            "11:41 dave-phone sw1",
+        ],
     )
 
 
@@ -347,4 +394,5 @@ def test_link_of_a_follower_does_not_mute_a_cause_that_a_later_rule_pages_for():
         SaveRule(at("11:01:08.6"), Rule("rule0", to=("rota:dba",), after=30)),
         rules=(Rule("rule1", to=("alarm:team",), label="monitor:prod"),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"),),
+        paged=["10:56 alice-phone sw1-h2/app0", "10:56 web-chat sw1-h2/app0", "11:01 dave-phone sw1"],
     )

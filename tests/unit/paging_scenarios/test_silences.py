@@ -19,6 +19,7 @@ def test_a_silence_on_a_host_check_does_not_mute_its_services():
         Report(at("10:30:00"), "db1/sql", OK),
         Report(at("10:30:00"), "db1", OK),
         **SITE,
+        paged=["10:00 dave-phone db1/sql"],
     )
     assert list_pages(observations) == [("dave-phone", "db1/sql")]
 
@@ -32,6 +33,7 @@ def test_a_silence_on_the_database_does_not_mute_what_needs_it():
         Report(at("10:30:00"), "db1/sql", OK),
         database="db1/sql",
         **SITE,
+        paged=["10:00 web-chat web1/http"],
     )
     assert list_pages(observations) == [("web-chat", "web1/http")]
 
@@ -44,6 +46,7 @@ def test_a_silence_for_staging_does_not_mute_production():
         Report(at("10:30:00"), "web1/http", OK, labels={"env": "prod"}),
         Report(at("10:30:00"), "web1", OK, labels={"env": "staging"}),
         **SITE,
+        paged=["10:00 web-chat web1/http"],
     )
 
 

@@ -34,6 +34,7 @@ def test_an_alarm_that_joins_after_the_page_is_named():
         Report(at("10:00:30"), "db1/disk", CRITICAL),
         *RECOVERIES,
         **SITE,
+        paged=["10:00 alice-phone web1/disk", "10:05 alice-phone db1/disk"],
     )
     assert len(list_pages(observations)) == 2
 
@@ -45,6 +46,7 @@ def test_a_page_names_the_worst_alert_first():
         Report(at("10:00:10"), "db1/disk", CRITICAL),
         *RECOVERIES,
         **SITE | {"rules": (Rule("page", to=("rota:ops",), states=(CRITICAL,)),)},
+        paged=["10:00 alice-phone db1/disk"],
     )
     assert list_pages(observations) == [("alice-phone", "db1/disk")]
 
@@ -55,6 +57,7 @@ def test_each_teams_page_names_its_own_alert_first():
         Report(at("10:00:00.5"), "db1/disk", CRITICAL),
         *RECOVERIES,
         **SITE | {"rules": (Rule("page", to=("alarm:team",)),)},
+        paged=["10:00 web-chat web1/disk", "10:00 dave-phone db1/disk"],
     )
     assert sorted(list_pages(observations)) == [("dave-phone", "db1/disk"), ("web-chat", "web1/disk")]
 
@@ -66,6 +69,7 @@ def test_the_last_message_about_a_group_says_that_it_is_resolved():
         Report(at("10:10:00"), "web1/disk", OK),
         Report(at("10:11:01"), "web2/disk", OK),
         **SITE,
+        paged=["10:00 alice-phone web1/disk"],
     )
     last = observations.messages[-1]
     assert last.is_resolution
@@ -80,6 +84,13 @@ def test_the_resolution_of_one_member_does_not_page_again_for_those_that_a_later
         Report(at("10:01:10"), "db2/disk", WARNING),
         Report(at("10:14:00"), "db1/disk", OK),
         **SITE | {"rules": (escalating,), "hosts": (*HOSTS, Host("db2", team="dba"))},
+        paged=[
+            "10:00 dave-phone db1/disk",
+            "10:00 web-chat web1/disk",
+            "10:05 dave-phone db2/disk",
+            "10:10 boss-phone db1/disk",
+            "10:10 boss-phone web1/disk",
+        ],
     )
     after_recovery = [message for message in observations.messages if at("10:14:00") < message.created < at("10:59:00")]
     assert not any(message.is_page for message in after_recovery)
@@ -93,6 +104,12 @@ def test_a_team_gets_no_resolution_of_another_teams_similar_alert():
         Report(at("10:20:00"), "web1/disk", OK),
         Report(at("10:40:00"), "db1/disk", OK),
         **SITE | {"rules": (escalating,)},
+        paged=[
+            "10:00 web-chat web1/disk",
+            "10:01 dave-phone db1/disk",
+            "10:10 boss-phone web1/disk",
+            "10:11 boss-phone db1/disk",
+        ],
     )
     assert {message.entity for message in observations.messages if message.destination == "dave-phone"} == {"db1/disk"}
 
@@ -103,6 +120,12 @@ def test_another_teams_alert_is_called_new_in_a_room_that_both_teams_share():
         Report(at("10:01:00"), "db1/disk", WARNING),
         *RECOVERIES,
         **SITE | {"rules": (Rule("page", to=("alarm:team", "ops-chat")),)},
+        paged=[
+            "10:00 ops-chat web1/disk",
+            "10:00 web-chat web1/disk",
+            "10:01 dave-phone db1/disk",
+            "10:05 ops-chat db1/disk",
+        ],
     )
     _, second = (message for message in observations.messages if message.is_page and message.destination == "ops-chat")
     assert "1 new alert" in second.subject
@@ -123,6 +146,13 @@ def test_an_alarm_stays_marked_while_another_rule_has_yet_to_name_it_in_a_summar
         hosts=(*HOSTS, Host("mq1")),
         fallback=("contact:boss",),
         groups_bursts=True,
+        paged=[
+            "10:01 ops-chat web1/disk",
+            "10:01 web-chat web1/disk",
+            "10:11 alice-phone web1/disk",
+            "10:13 ops-chat mq1/disk",
+            "10:16 alice-phone mq1/disk",
+        ],
     )
 
 
@@ -133,6 +163,7 @@ def test_the_first_page_names_the_alerts_that_fall_due_a_moment_later():
         Report(at("10:00:04"), "db1/disk", CRITICAL),
         *RECOVERIES,
         **SITE,
+        paged=["10:00 alice-phone web1/disk"],
     )
     assert list_pages(observations) == [("alice-phone", "web1/disk")]
 
@@ -145,6 +176,7 @@ def test_the_recovery_of_one_member_does_not_bring_the_next_summary_forward():
         Report(at("10:04:20"), "web1/disk", OK),
         *RECOVERIES,
         **SITE,
+        paged=["10:00 alice-phone web1/disk", "10:05 alice-phone db1/disk"],
     )
     first, summary = (message.created for message in observations.messages if message.is_page)
     assert summary - first >= 300
@@ -156,6 +188,7 @@ def test_the_first_page_waits_for_an_alert_from_the_next_evaluation():
         Report(at("10:00:15"), "web2/disk", CRITICAL),
         *RECOVERIES,
         **SITE | {"rules": (Rule("page", to=("rota:ops",), after=30),)},
+        paged=["10:00 alice-phone web1/disk"],
     )
     assert list_pages(observations) == [("alice-phone", "web1/disk")]
 
@@ -167,7 +200,9 @@ def test_a_group_that_comes_back_after_its_resolution_sends_one_page_and_one_res
         for time_of_day, state in changes
         for number, host in enumerate(HOSTS)
     )
-    observations = assert_guarantee_holds(*reports, *RECOVERIES, **SITE)
+    observations = assert_guarantee_holds(
+        *reports, *RECOVERIES, **SITE, paged=["10:00 alice-phone web1/disk", "10:09 alice-phone web1/disk"]
+    )
     assert [message.is_page for message in observations.messages] == [True, False, True, False]
 
 
@@ -178,6 +213,7 @@ def test_an_alert_without_a_team_waits_for_the_summary_of_another_rule():
         rules=(Rule("rule0", to=("pager",)), Rule("rule1", to=("alarm:team",), after=120)),
         hosts=(Host("sw1-h0", parent="sw1"), Host("sw1-h1", parent="sw1")),
         groups_bursts=True,
+        paged=["15:52 pager sw1-h0/pod", "15:57 pager sw1-h1/pod"],
     )
 
 
@@ -199,6 +235,7 @@ def test_the_first_alert_that_joins_a_new_alarm_is_named_at_once():
         ),
         rules=(Rule("rule1", to=("pager",)),),
         hosts=(Host("sw1-h1", parent="sw1"),),
+        paged=["13:53 pager sw1-h1/app0", "13:58 pager sw1-h1/app0", "14:01 pager sw1-h1/app0"],
     )
 
 
@@ -213,6 +250,13 @@ def test_alerts_that_a_silence_took_out_of_their_group_are_paged_by_themselves()
         rules=(Rule("rule1", to=("alarm:team", "ops-chat"), states=(CRITICAL,), after=120),),
         hosts=(Host("sw1-h2", parent="sw1", team="net"), Host("sw2-h1", parent="sw2", team="net")),
         groups_bursts=True,
+        paged=[
+            "17:42 alice-phone sw1-h2/pod",
+            "18:05 alice-phone sw2-h1/pod",
+            "18:05 alice-phone sw1-h2/pod",
+            "18:05 ops-chat sw1-h2/pod",
+            "18:06 ops-chat sw2-h1/pod",
+        ],
     )
 
 
@@ -224,6 +268,7 @@ def test_a_page_by_hand_about_a_similar_alert_does_not_delay_the_first_page():
         rules=(Rule("rule0", to=("alarm:team",), hours=(at("08:00:00"), at("18:00:00"))),),
         hosts=(Host("sw1-h1", parent="sw1"), Host("sw2-h1", parent="sw2", team="web")),
         groups_bursts=True,
+        paged=["07:59 web-chat sw1-h1/pod", "08:00 web-chat sw2-h1/pod", "08:00 dave-phone sw1-h1/pod"],
     )
 
 
@@ -275,6 +320,17 @@ def test_a_handover_does_not_wait_for_the_summary_of_similar_alerts():
             Rota("dba", ("dave",), 28800),
         ),
         groups_bursts=True,
+        paged=[
+            "15:40 boss-phone sw1-h1/pod",
+            "15:41 web-chat sw2-h1/pod",
+            "15:43 ops-chat sw2-h1/pod",
+            "15:45 carol-phone sw1-h1/pod",
+            "15:45 carol@example.org sw1-h1/pod",
+            "15:50 boss-phone sw1-h0/pod",
+            "15:51 boss-phone sw2-h1/pod",
+            "17:24 dave-phone sw1-h1/pod",
+            "18:00 alice-phone sw2-h1/pod",
+        ],
     )
 
 
@@ -286,6 +342,7 @@ def test_similar_alerts_that_get_a_late_cause_still_escalate_in_one_page():
         rules=(Rule("page", to=("rota:ops",), escalate=(Step(600, ("contact:boss",)),)),),
         hosts=hosts,
         groups_bursts=True,
+        paged=["10:00 alice-phone web1/disk", "10:03 alice-phone sw1", "10:13 boss-phone sw1"],
     )
     escalations = [message for message in observations.messages if "escalation" in message.happened]
     assert sorted(message.entity.partition("/")[2] for message in escalations) == ["", "disk"]
@@ -310,6 +367,13 @@ def test_a_shared_resolution_leaves_out_an_alarm_whose_page_stands_for_one_that_
             Rota("dba", ("dave",), 14400),
         ),
         groups_bursts=True,
+        paged=[
+            "15:45 alice-phone sw1-h3/pod",
+            "15:50 alice-phone sw1-h2/pod",
+            "15:55 alice-phone sw1-h0/pod",
+            "16:00 bob@example.org sw1-h3/pod",
+            "16:09 bob@example.org sw1-h0/pod",
+        ],
     )
 
 
@@ -328,6 +392,12 @@ def test_acknowledgement_from_a_page_for_two_teams_covers_both_after_a_handover(
         ),
         rotas=(Rota("ops", ("alice", "bob", "carol"), 28800), Rota("dba", ("dave",), 7200)),
         groups_bursts=True,
+        paged=[
+            "15:58 dave-phone sw1-h1/pod",
+            "15:59 dave-phone sw1-h0/pod",
+            "16:00 carol-phone sw1-h1/pod",
+            "16:00 carol@example.org sw1-h1/pod",
+        ],
     )
 
 
@@ -358,6 +428,15 @@ def test_mark_stays_while_another_rule_waits_for_its_summary():
         ),
         fallback=("noc",),
         groups_bursts=True,
+        paged=[
+            "03:50 dave-phone sw1-h3/pod",
+            "03:50 web-chat sw1-h3/pod",
+            "03:51 noc sw2-h1/pod",
+            "03:57 ops-chat sw2-h1/pod",
+            "03:57 dave-phone sw2-h1/pod",
+            "04:00 erin@example.org sw1-h3/pod",
+            "04:02 boss-phone sw1-h3/pod",
+        ],
     )
 
 
@@ -407,6 +486,14 @@ def test_summary_begins_with_an_own_alert_and_not_one_known_as_the_fallback():
             Rota("dba", ("dave", "erin"), 7200, hours=(at("06:00:00"), at("22:00:00"))),
         ),
         groups_bursts=True,
+        paged=[
+            "18:00 erin@example.org sw2-h0/pod",
+            "18:13 erin@example.org sw2-h1/pod",
+            "19:13 erin@example.org sw2-h1/pod",
+            "20:00 dave-phone sw2-h1/pod",
+            "20:58 web-chat sw1-h1/pod",
+            "21:00 dave-phone sw2-h1/pod",
+        ],
     )
 
 
@@ -426,6 +513,18 @@ def test_wait_for_a_summary_does_not_delay_the_step_after_an_acknowledged_handov
         ),
         groups_bursts=True,
         ladders={"carol": (Channel("carol-sms", after=60), Channel("carol-call", after=240))},
+        paged=[
+            "07:54 bob@example.org sw2-h0/pod",
+            "07:57 carol-sms sw1-h1/pod",
+            "08:01 carol-call sw1-h1/pod",
+            "08:02 carol-sms sw2-h0/pod",
+            "08:06 carol-call sw2-h0/pod",
+            "08:07 boss-phone sw2-h0/pod",
+            "09:07 carol-sms sw2-h0/pod",
+            "09:07 carol-call sw2-h0/pod",
+            "10:07 carol-sms sw2-h0/pod",
+            "10:07 carol-call sw2-h0/pod",
+        ],
     )
 
 
@@ -472,6 +571,14 @@ def test_alert_that_waited_for_a_repair_does_not_wait_again_after_the_summary_of
         rotas=(Rota("ops", ("alice", "bob", "carol"), 7200), Rota("dba", ("dave",), 43200)),
         fallback=("contact:boss",),
         groups_bursts=True,
+        paged=[
+            "17:34 carol-phone sw1-h1/pod",
+            "17:34 carol@example.org sw1-h1/pod",
+            "17:39 carol-phone sw2-h0/pod",
+            "17:39 carol@example.org sw2-h0/pod",
+            "17:39 dave-phone sw1-h1/pod",
+            "18:00 alice-phone sw1-h1/pod",
+        ],
     )
 
 
@@ -506,6 +613,7 @@ def test_summary_from_another_rule_does_not_delay_the_chat_message_after_a_repai
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
+        paged=["05:53 ops-chat sw1-h3/pod", "05:53 web-chat sw1-h3/pod", "05:59 ops-chat sw1-h0/pod"],
     )
 
 
@@ -535,4 +643,15 @@ def test_person_on_call_gets_no_second_resolution_after_a_shared_one():
             "carol": (Channel("carol-phone", states=(WARNING,)), Channel("carol-call", states=(CRITICAL, UNKNOWN))),
             "boss": (Channel("boss-phone", states=(WARNING,)), Channel("boss-call", states=(CRITICAL, UNKNOWN))),
         },
+        paged=[
+            "11:54 bob@example.org sw2-h1/pod",
+            "11:54 bob-sms sw2-h1/pod",
+            "11:59 bob@example.org sw1-h3/pod",
+            "11:59 bob-sms sw1-h3/pod",
+            "11:59 carol-call sw2-h1/pod",
+            "12:18 bob@example.org sw1-h3/pod",
+            "12:18 bob-sms sw1-h3/pod",
+            "12:22 bob@example.org sw1-h0/pod",
+            "12:22 bob-sms sw1-h0/pod",
+        ],
     )
