@@ -45,7 +45,8 @@ MAX_OPERATIONS = 22
 def collect_scenarios() -> list[Day]:
     days = []
 
-    def record_day(*operations, paged=(), **site_fields):
+    def record_day(*operations, **site_fields):
+        site_fields.pop("paged", None)
         days.append(playing.build_day(*operations, **site_fields))
         raise StopIteration
 

@@ -148,8 +148,14 @@ def differ_in_scope(alerts: list[Check], others: list[Check]) -> bool:
     return False
 
 
+def priority_of(report: Report) -> str:
+    if report.format == "pagerduty":  # This format has only a severity, which is also its priority.
+        return {"critical": "P1", "error": "P2"}.get(report.labels.get("severity", ""), "P4")
+    return report.labels.get("priority", "P5")
+
+
 def is_more_urgent(report: Report, seen: Report) -> bool:
-    return report.labels.get("priority", "P5") < seen.labels.get("priority", "P5")
+    return priority_of(report) < priority_of(seen)
 
 
 def is_worse_than(report: Report, seen: Report) -> bool:

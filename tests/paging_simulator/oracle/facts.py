@@ -9,10 +9,21 @@ from tests.paging_simulator.observations import Message, Observations
 from tests.paging_simulator.oracle.checks import Check, EntityHistory, differ_in_scope
 from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
 from tests.paging_simulator.oracle.staff import Staff
-from tests.paging_simulator.scenario import DAY, MINUTE, OK, Day, GroupingLag, Report, Restart, Window, host_of
+from tests.paging_simulator.scenario import (
+    DAY,
+    MINUTE,
+    OK,
+    Day,
+    GroupingLag,
+    Report,
+    Restart,
+    SaveRule,
+    Window,
+    host_of,
+)
 
-MAX_GRACE = 10 * MINUTE
-"""When a cause recovers, "its followers get the time that their source needs to report, at most ten minutes"."""
+DEADLINE = 6 * MINUTE
+"""All waits end "six minutes after it fell due or its cause recovered"."""
 
 MIN_GRACE = 3 * MINUTE
 """A follower that recovers this soon after its cause must not page, unless its source has reported it as failing."""
@@ -56,6 +67,7 @@ class Facts:
             history = EntityHistory(of_entity, actions, closed_at=closed_at, team=day.site.hosts[host_of(entity)].team)
             self.checks[entity], self.alerts[entity] = history.check, history.alerts
 
+        self.rules = [*day.site.rules, *(edit.rule for edit in day.operations_of(SaveRule))]
         self.feeds = {rule.id for rule in day.site.rules if rule.direct}
         self.peers = {entity: {entity} for entity in self.checks}
         """For each entity, those that have shared a message or a group of similar alerts with it, and itself."""
@@ -98,7 +110,7 @@ class Facts:
             failing = self.checks[name].failing
             for at in failing.ends:
                 # The alarm list can move a follower under a nearer cause only after that has recovered.
-                until = min(at + MAX_GRACE, next_after(failing.starts, at))
+                until = min(at + DEADLINE, next_after(failing.starts, at))
                 if check.state_at(at) and periods.overlaps(at - 0.01, until):
                     check.cause_recoveries.append((name, at))
 
@@ -154,7 +166,7 @@ class Facts:
 
 def grace_periods(check: Check) -> Periods:
     """Return when a follower may wait for its source's report, because its cause has recovered."""
-    return Periods((at, at + MAX_GRACE) for _, at in check.cause_recoveries)
+    return Periods((at, at + DEADLINE) for _, at in check.cause_recoveries)
 
 
 def clears_with_cause(check: Check, recovered_at: float) -> bool:

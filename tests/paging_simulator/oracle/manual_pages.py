@@ -2,33 +2,12 @@
 
 from collections.abc import Iterator
 
-from tests.paging_simulator.observations import BY_HAND, Action, Request
+from tests.paging_simulator.observations import BY_HAND, Request
 from tests.paging_simulator.oracle.facts import Facts
-from tests.paging_simulator.oracle.guarantee import ON_TIME
-from tests.paging_simulator.oracle.periods import ALWAYS, Periods, between, next_after
+from tests.paging_simulator.oracle.floor import ON_TIME
+from tests.paging_simulator.oracle.periods import ALWAYS, between, union
 from tests.paging_simulator.oracle.problems import saved_rules
 from tests.paging_simulator.oracle.violation import Violation
-
-
-def leaves_other_alerts(facts: Facts, action: Action) -> bool:
-    """Whether an action is for one alert, while another fires that nobody has acknowledged."""
-    earlier = (other for other in facts.observations.actions if other.entity == action.entity and other.at <= action.at)
-    acknowledged = {other.key for other in earlier if other.action == "ack"}
-    others = (alert for alert in facts.alerts[action.entity] if alert.key != action.key and alert.state_at(action.at))
-    return bool(action.key) and any(
-        action.at not in alert.muted or acknowledged.isdisjoint(("", alert.key)) for alert in others
-    )
-
-
-def followed_up(facts: Facts, request: Request) -> Periods:
-    """Return when a page by hand awaits a response: until the next mute by a person, or the end of the alarm."""
-    actions = (action for action in facts.observations.actions if action.entity == request.entity)
-    mutes = (
-        action.at
-        for action in actions
-        if action.action in ("ack", "snooze", "cancel") and not leaves_other_alerts(facts, action)
-    )
-    return between(request.at, next_after([*mutes, facts.observations.alarms[request.alarm_id].closed], request.at))
 
 
 def later_steps(facts: Facts, request: Request) -> list[tuple[str, ...]]:
@@ -51,26 +30,9 @@ def check_manual_pages(facts: Facts) -> Iterator[Violation]:
         paged = {message.destination for message in sent if message.rule == BY_HAND}
         if not any(periods & window for periods in roster.values()):
             following = (facts.staff.roster(step, check.team) for step in later_steps(facts, request))
-            roster = next((step for step in following if paged & step.keys()), facts.staff.roster(facts.staff.fallback))
+            tiers = (
+                tier for tier in map(facts.staff.roster, facts.staff.fallback_tiers) if union(tier.values()) & window
+            )
+            roster = next((step for step in following if paged & step.keys()), None) or next(tiers, {})
         for name in {name for name, periods in roster.items() if not window - periods} - paged:
             yield Violation("manual_page_missed", request.at, request.entity, detail=f"to {name}")
-    yield from check_upper_bound(facts)
-
-
-def check_upper_bound(facts: Facts) -> Iterator[Violation]:
-    """One request sends a person one page for each of their shifts, or one as the fallback."""
-    pages = [message for message in facts.observations.messages if message.rule == BY_HAND and message.is_page]
-    for number, page in enumerate(pages):
-        allowed = 0
-        for request in (request for request in facts.observations.requests if request.alarm_id == page.alarm_id):
-            for addresses in (request.to, *later_steps(facts, request), facts.staff.fallback):
-                shifts = facts.staff.roster(addresses, facts.checks[page.entity].team).get(page.destination, Periods())
-                allowed += len((shifts & between(request.at, page.created + 1)).spans)
-        earlier = (
-            earlier_page
-            for earlier_page in pages[:number]
-            if (earlier_page.alarm_id, earlier_page.destination) == (page.alarm_id, page.destination)
-        )
-        if sum(earlier_page.failed > page.created for earlier_page in earlier) >= allowed:
-            kind = "flood" if allowed else "page_without_reason"
-            yield Violation(kind, page.created, page.entity, BY_HAND, f"to {page.destination}")

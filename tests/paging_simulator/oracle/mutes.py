@@ -6,11 +6,12 @@ from math import inf
 
 from tests.paging_simulator.observations import BY_HAND, Action, Message, PageAction
 from tests.paging_simulator.oracle.checks import Check, Mute
-from tests.paging_simulator.oracle.facts import MIN_GRACE, Facts, clears_with_cause, grace_periods
-from tests.paging_simulator.oracle.guarantee import ON_TIME, Coverage, messages_about
+from tests.paging_simulator.oracle.coverage import Coverage, messages_about
+from tests.paging_simulator.oracle.facts import DEADLINE, MIN_GRACE, Facts, clears_with_cause, grace_periods
+from tests.paging_simulator.oracle.floor import ON_TIME
 from tests.paging_simulator.oracle.periods import NEVER, Periods, between, next_after, union
 from tests.paging_simulator.oracle.problems import RECOVERY, Problem, saved_rules
-from tests.paging_simulator.scenario import CHECK_INTERVAL, CRITICAL, HOUR, UNKNOWN, DeleteRule, SaveRule
+from tests.paging_simulator.scenario import CHECK_INTERVAL, CRITICAL, HOUR, SEVERITY, UNKNOWN, DeleteRule, SaveRule
 
 CANCELLATION = HOUR
 """A cancelled alarm is closed after this. If other alerts keep it open, the cancellation still ends."""
@@ -31,6 +32,8 @@ def add_mutes(facts: Facts, problems: list[Problem]) -> None:
             add_action(facts, problems, action, covered)
     for page_action in facts.observations.page_actions:
         add_page_action(facts, problems, page_action)
+    for check in all_checks(facts):
+        keep_through_short_recoveries(facts, check)
     if not facts.site.page_followers and facts.site.database in facts.checks:
         leave_followers_to_cause(facts, problems)
 
@@ -42,6 +45,32 @@ def add_mutes(facts: Facts, problems: list[Problem]) -> None:
 
 def all_checks(facts: Facts) -> list[Check]:
     return [check for entity, alerts in facts.alerts.items() for check in (facts.checks[entity], *alerts)]
+
+
+def keep_through_short_recoveries(facts: Facts, check: Check) -> None:
+    """An acknowledgement "that was given after the alert had already come back lasts through further short recoveries".
+
+    It ends once, "after one of them, the alert has failed for five minutes without a break".
+    """
+    failures = check.failing.spans
+    for (_, recovered_at), (start, end), (back_at, back_until) in zip(
+        failures, failures[1:], failures[2:], strict=False
+    ):
+        if start - recovered_at >= RECOVERY or back_at - end >= RECOVERY:
+            continue
+        acks = (mute for mute in check.mutes if mute.action and mute.action.action == "ack")
+        if ack := next((mute for mute in acks if mute.periods.overlaps(end - 0.01, back_at)), None):
+            worse_at = back_at if SEVERITY[check.state_at(back_at)] > SEVERITY[check.state_at(end - 0.01)] else inf
+            until = min(back_at + RECOVERY, back_until, worse_at, check.next_worsening(back_at))
+            is_certain = end - 0.01 in ack.certain and not ack.is_inherited and until < find_expiry(facts, ack.action)
+            removals = (other for other in facts.observations.actions if other.action in ("ackremove", "changestate"))
+            is_certain &= not any(other.at > ack.action.at for other in removals) and not check.listed_under
+            kept = Mute(between(back_at, until), between(back_at, until) if is_certain else NEVER, (until,), ack.action)
+            check.add_mute(kept)
+            for follower in all_checks(facts) if check is facts.checks[check.entity] else ():
+                if ack.action.at in follower.listed_under.get(check.entity, ()):
+                    until_closed = between(back_at, back_until + DEADLINE) & between(0, until + DEADLINE)
+                    follower.add_mute(kept._replace(periods=until_closed, certain=NEVER, is_inherited=True))
 
 
 def ends_with(mute: Mute, problem: Problem) -> bool:
@@ -81,15 +110,9 @@ def inherit(facts: Facts, check: Check, cause: str, mute: Mute) -> None:
         return
     periods = mute.periods & check.causes[cause]
     certain = mute.certain & check.causes[cause] & facts.checks[cause].failing
-    certain = Periods((start, end) for start, end in certain if not was_paged_alone(facts, check, start))
     periods |= Periods(span for span in grace_periods(check) if periods.overlaps(span[0] - 0.01, span[1]))
     certain |= find_quiet_time(check, certain) & mute.certain
     check.add_mute(mute._replace(periods=periods, certain=certain, is_inherited=True))
-
-
-def was_paged_alone(facts: Facts, check: Check, before: float) -> bool:
-    """A follower that has been paged by itself may keep its own escalation."""
-    return any(message.is_page and message.created < before for message in facts.checks[check.entity].messages)
 
 
 def find_quiet_time(check: Check, muted: Periods) -> Periods:
@@ -118,7 +141,7 @@ def add_action(facts: Facts, problems: list[Problem], action: Action, covered: d
         certain = mute.certain & of_cause.certain & check.causes[cause.entity] & cause.failing
         certain &= between(*check.causes[cause.entity].span_at(action.at) or (0, 0))
         certain |= find_quiet_time(check, certain) & between(action.at, min(mute.ends, default=inf))
-        if was_paged_alone(facts, check, action.at) or not covered[cause]:
+        if not covered[cause]:
             certain = NEVER
         mute = end_with_group(mute, check)
         check.add_mute(mute._replace(certain=certain, ends=mute.ends + of_cause.ends, is_inherited=True))
@@ -286,10 +309,7 @@ def find_escalated_alerts(
         is_unchanged = (
             not since_page - (problem.lasted - alert.muted) and alert.next_worsening(page.created) > pressed.at
         )
-        # The page about a cause was not sent by the escalation that a follower has kept.
-        may_be_separate = alert.entity not in page.entities and was_paged_alone(facts, alert, page.created)
         is_certain = alert in named and problem.rule.id == page.rule and is_first_step and is_unchanged
-        is_certain &= not may_be_separate
         covered[alert] = covered.get(alert, False) or is_certain
         # An alert with two teams is still one alert.
         for twin in facts.alerts[alert.entity]:

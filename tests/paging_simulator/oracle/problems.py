@@ -7,7 +7,7 @@ from math import inf
 
 from tests.paging_simulator.oracle.checks import Check, Mute
 from tests.paging_simulator.oracle.facts import Facts
-from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, union
+from tests.paging_simulator.oracle.periods import ALWAYS, Periods, between, union
 from tests.paging_simulator.scenario import DAY, MINUTE, OK, SEVERITY, UNKNOWN, DeleteRule, Rule, SaveRule
 
 RECOVERY = 5 * MINUTE
@@ -24,7 +24,6 @@ class Problem:
     Attributes:
         in_force: From when to when the rule was saved in this form.
         failing: When the alert failed.
-        escalating: The part of `failing` in which the escalation that it shares with its alarm's other alerts was due.
         mutes: Those of the alert, without the acknowledgements that ended with an earlier problem.
     """
 
@@ -32,7 +31,6 @@ class Problem:
     rule: Rule
     in_force: tuple[float, float]
     failing: Periods
-    escalating: Periods = NEVER
     mutes: list[Mute] = field(default_factory=list)
 
     @property
@@ -45,11 +43,6 @@ class Problem:
         saved_at = self.in_force[0]
         is_first = saved_at > 0 and self.start < saved_at + RECOVERY
         return is_first and self.check.failing.overlaps(saved_at - RECOVERY, saved_at)
-
-    @property
-    def team(self) -> str:
-        """The alert's team, if the recipients depend on it."""
-        return self.check.team if "alarm:team" in self.addresses else ""
 
     @property
     def start(self) -> float:
@@ -87,21 +80,8 @@ def find_problems(facts: Facts) -> list[Problem]:
                 for failing in failures_by_problem(alert, rule, *in_force, earlier=latest.get((rule.id, alert))):
                     of_entity.append(Problem(alert, rule, in_force, failing))
                     latest[rule.id, alert] = of_entity[-1]
-            share_escalation(of_entity)
             problems += of_entity
     return problems
-
-
-def share_escalation(problems: list[Problem]) -> None:
-    """Set `escalating` for the problems of one entity under one rule."""
-    failing = union(problem.failing for problem in problems)
-    episodes = failing.shifted(ends_by=RECOVERY)
-    for problem in problems:
-        shared = failing & between(*episodes.span_at(problem.start))
-        # After an edit, the failures from before it can count towards `after`.
-        edited = (other for other in problems if other.began_with_edit and other.start in shared)
-        shared |= union(other.check.failing & between(0, other.start) for other in edited)
-        problem.escalating = problem.failing & shared.after_total(problem.rule.after)
 
 
 def unknown_continues_until(earlier: Problem | None, rule: Rule) -> float:

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from tests.paging_simulator.observations import Action, Message
-from tests.paging_simulator.oracle.facts import Facts
-from tests.paging_simulator.oracle.guarantee import MAX_WAIT, messages_about
+from tests.paging_simulator.oracle.coverage import messages_about
+from tests.paging_simulator.oracle.facts import DEADLINE, Facts, grace_periods
+from tests.paging_simulator.oracle.floor import ON_TIME
 from tests.paging_simulator.oracle.periods import ALWAYS, Periods, between, union
 from tests.paging_simulator.oracle.problems import Problem, saved_rules
 from tests.paging_simulator.oracle.violation import Violation
@@ -89,5 +90,5 @@ def find_missing_page(
     roster = facts.staff.roster(problem.rule.to, alert.team)
     if notified.isdisjoint(roster):
         for name in roster.keys() - own:
-            if overdue := (due & roster[name]).longer_than(MAX_WAIT):
+            if overdue := ((due & roster[name]) - grace_periods(alert)).longer_than(DEADLINE + ON_TIME):
                 yield Violation("other_team_unpaged", overdue.starts[0], alert.entity, problem.rule.id, alert.key)

@@ -10,8 +10,6 @@ from tests.paging_simulator.scenario import DAY, Absence, Day, DisableUser, Over
 Roster = dict[str, Periods]
 """Destinations, each with the periods in which it is meant."""
 
-DEFAULT_FALLBACK = "fallback:default"
-
 
 def merge_rosters(rosters: Iterable[Roster]) -> Roster:
     merged: Roster = {}
@@ -71,9 +69,10 @@ class Staff:
         self._disabled_at = {operation.contact: operation.at for operation in reversed(day.operations_of(DisableUser))}
         self._leaves = (*day.operations_of(Absence), *day.operations_of(DisableUser))
         self._rosters: dict[tuple, Roster] = {}
-        named = day.site.fallback
-        can_be_empty = all(":" in address for address in named)
-        self.fallback = (*named, DEFAULT_FALLBACK) if can_be_empty else named
+        # "Unless the site names one, it is one person at a time", rota by rota. A simulated site has no administrators.
+        default = [(f"fallback:{rota_id}",) for rota_id in sorted(rota.id for rota in day.site.rotas)]
+        self.fallback_tiers = [day.site.fallback, *default]
+        self.fallback = tuple(address for tier in self.fallback_tiers for address in tier)
 
     def people_in(self, addresses: tuple[str, ...]) -> tuple[str, ...]:
         """Return the pagers, contacts, rotas, teams and mail addresses."""
@@ -90,10 +89,9 @@ class Staff:
 
     def _resolve(self, address: str, team: str) -> Roster:
         kind, _, name = address.partition(":")
-        if address == DEFAULT_FALLBACK:
-            # "Unless the site names one, it is whoever is on call in any rota." A simulated site has no administrators.
+        if kind == "fallback":
             names_somebody = union(self.roster(self._site.fallback).values())
-            on_call_now = self.roster(tuple(f"rota:{rota.id}" for rota in self._site.rotas))
+            on_call_now = self.roster((f"rota:{name}",))
             return {destination: periods - names_somebody for destination, periods in on_call_now.items()}
         if kind == "alarm":
             return self.roster(self._site.contacts.get(team, ()))

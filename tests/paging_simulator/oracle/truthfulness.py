@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from math import inf
 
+from tests.paging_simulator.observations import BY_HAND
 from tests.paging_simulator.oracle.facts import Facts
-from tests.paging_simulator.oracle.guarantee import MAX_WAIT, ON_TIME
+from tests.paging_simulator.oracle.floor import ON_TIME, REPORTED_WITHIN
 from tests.paging_simulator.oracle.problems import Problem
 from tests.paging_simulator.oracle.violation import Violation
-from tests.paging_simulator.scenario import DAY, HOUR, AskWhy, clock
+from tests.paging_simulator.scenario import CRITICAL, DAY, HOUR, SEVERITY, UNKNOWN, AskWhy, clock
 
 
 def check_messages(facts: Facts) -> Iterator[Violation]:
@@ -29,11 +30,26 @@ def check_messages(facts: Facts) -> Iterator[Violation]:
                 yield Violation("resolution_missed", ended, check.entity, detail=pager)
 
 
+def check_first_lines(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
+    """A page "names its reader's own worst alert in its first line", or the cause of that."""
+    for page in (message for message in facts.observations.messages if message.is_page and message.others):
+        now, leading, others = page.created, [0], [0]
+        for problem in (problem for problem in problems if problem.check in facts.alerts_in(page)):
+            check = problem.check
+            on_call = facts.staff.roster(problem.rule.to, check.team).get(page.destination, ())
+            if check.entity == page.entity or now in check.listed_under.get(page.entity, ()):
+                leading.append(SEVERITY[check.state_at(now)])
+            elif (check.entity, check.key) in page.others and now in on_call and now in problem.lasted - problem.muted:
+                others.append(SEVERITY[check.state_at(now)])
+        if max(others) > max(leading) and page.rule != BY_HAND:
+            yield Violation("wrong_alert_first", now, page.entity, page.rule, f"to {page.destination}")
+
+
 def check_safety_reports(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
-    """The safety check has a reason to notify the fallback only of a critical alert "that no rule matches"."""
+    """The safety check may notify the fallback only of a critical or unknown alert "that no rule matches"."""
     for at, alarm_id in facts.observations.safety_reports:
         entity = facts.observations.alarms[alarm_id].entity
-        critical = {alert.key for alert in facts.alerts[entity] if at in alert.critical}
+        critical = {alert.key for alert in facts.alerts[entity] if alert.state_at(at) in (CRITICAL, UNKNOWN)}
         matched = {
             problem.check.key for problem in problems if problem.check.entity == entity and at in problem.failing
         }
@@ -62,6 +78,8 @@ def check_explanations(facts: Facts) -> Iterator[Violation]:
 def first_surprise(facts: Facts, now: float) -> float:
     """Return when something next happens that `why` cannot know of, or that has yet to take its effect."""
     operations = (operation for operation in facts.day.operations if not isinstance(operation, AskWhy))
-    moments = [operation.at for operation in operations if getattr(operation, "until", operation.at) + MAX_WAIT > now]
+    moments = [
+        operation.at for operation in operations if getattr(operation, "until", operation.at) + REPORTED_WITHIN > now
+    ]
     moments += [alarm.closed for alarm in facts.observations.alarms.values() if alarm.closed > now - ON_TIME]
     return min([DAY, *moments])

@@ -178,11 +178,10 @@ class Pipeline:
         return decide(alarms, log, rules=self._rules, directory=self._directory, holds=holds, now=now)
 
     def next_step(self, alarm: Alarm) -> tuple[str, ...]:
-        problems = self.decide_about(alarm).problems
         own = [
-            problem
-            for problem in problems
-            if alarm.id in {each.id for each in (problem.cause or problem.member).alarms + problem.member.alarms}
+            escalation
+            for problem, escalation in self.decide_about(alarm).escalations.items()
+            if alarm.id in {tracked.id for tracked in problem.head.alarms + problem.member.alarms}
         ]
         return tuple(find_next_step(own) or self._directory.fallback_addresses(self._simulation.now))
 

@@ -9,7 +9,7 @@ from canopsis.core.alarms.alerts import read_alerts
 from canopsis.core.notifications.why.diagnosis import diagnose, index_failing_problems
 from canopsis.core.rules.rule_set import RuleSet
 from tests.paging_simulator.documents import MIDNIGHT
-from tests.paging_simulator.scenario import CRITICAL, SaveRule
+from tests.paging_simulator.scenario import SaveRule
 
 
 class SafetyCheck:
@@ -26,7 +26,7 @@ class SafetyCheck:
         self.rules = RuleSet()
 
     def note_change(self, alarm) -> None:
-        if alarm.state == CRITICAL and not self._is_scheduled:
+        if alarm.state in safety_check.WATCHED_STATES and not self._is_scheduled:
             self._schedule(not_before=self._simulation.now + safety_check.MIN_CRITICAL_TIME)
 
     def _schedule(self, not_before: float) -> None:
@@ -36,7 +36,7 @@ class SafetyCheck:
     def _check(self) -> None:
         simulation, now = self._simulation, self._simulation.now
         observations = simulation.observations
-        critical = [alarm for alarm in simulation.alarms.open_alarms() if alarm.state == CRITICAL]
+        critical = [alarm for alarm in simulation.alarms.open_alarms() if alarm.state in safety_check.WATCHED_STATES]
         delivered_at = self._find_last_deliveries()
         missed = safety_check.find_missed_alarms(
             critical, causes=simulation.alarms.by_id, delivered_at=delivered_at, now=now
@@ -98,7 +98,7 @@ class SafetyCheck:
         saved_at = {edit.rule.id: MIDNIGHT + edit.at for edit in edits}
         explain = partial(diagnose, missed, rules=self.rules, now=simulation.now, rules_saved_at=saved_at)
         # These alerts can stay listed all day, and deciding about them every minute would slow the simulator down.
-        if (diagnosis := explain(problems=())).reason in ("no_rule", "unnotified", "off_hours"):
+        if (diagnosis := explain(escalations=())).reason in ("no_rule", "unnotified", "off_hours"):
             return diagnosis
         problems = index_failing_problems([simulation.pipeline.decide_about(missed.alarm)])
-        return explain(problems=problems.get(missed.key, ()))
+        return explain(escalations=problems.get(missed.key, ()))
