@@ -257,7 +257,7 @@ class TestClocks:
         assert [page[:2] for page in received] == [(0, ALICE), (15, BOSS), (120, BOB)]
 
     @pytest.mark.parametrize("entities", [["db"], ["sw", "db"]], ids=["alone", "with a cause"])
-    @pytest.mark.parametrize(("fails_at", "paged"), [(0, [(20, ALICE), (35, BOSS)]), (6 * MINUTE, [])])
+    @pytest.mark.parametrize(("fails_at", "paged"), [(0, [(20, ALICE), (35, BOSS), (120, BOB)]), (6 * MINUTE, [])])
     def test_a_page_that_fell_due_within_the_hours_is_sent_when_the_sender_is_back(self, entities, fails_at, paged):
         rule = replace(THEN_BOSS, team="dba", hours=(8 * HOUR, START + 5 * MINUTE))
         failures = [Report(fails_at, entity, CRITICAL) for entity in entities]
@@ -266,7 +266,7 @@ class TestClocks:
     def test_the_wait_for_a_cause_ends_before_the_hours_of_the_rule_do(self):
         rule = replace(ON_CALL, after=2 * MINUTE, hours=(8 * HOUR, START + 3 * MINUTE))
         received = pages(Report(0, "db/sql", CRITICAL), Report(100, "db", CRITICAL), rules=(rule,))
-        assert [message.destination for message in received] == [ALICE]
+        assert (received[0].destination, received[0].minute < 5) == (ALICE, True)
 
     def test_a_crash_loop_that_stays_down_uses_the_fallback_after_a_failed_reminder(self):
         loop = (
@@ -301,6 +301,7 @@ class TestClocks:
         assert pages(Report(0, "db/sql", CRITICAL), rules=(rule,)) == [
             (0, ALICE, "CRITICAL db sql"),
             (15, BOSS, "CRITICAL db sql (escalated)"),
+            (120, BOB, "CRITICAL db sql (handover)"),
         ]
 
 

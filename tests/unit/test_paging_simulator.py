@@ -66,6 +66,11 @@ REGRESSIONS = {
     "an acknowledgement ends with its problem while the state is set by hand": 700002374,
     "an acknowledgement from a page about a snoozed cause ends with that cause": 800002899,
     "alarms keep their timers when the resolved alarm that linked them is forgotten": 700002347,
+    "a step counts from another rule's page, also after a resolution": 910000726,
+    "somebody who was escalated to does not get a handover during the pause": 910000888,
+    "followers that have outlasted their cause share a page across rules": 910000955,
+    "a new alert does not wait behind one that was acknowledged before its page": 910001258,
+    "nor behind an acknowledged one that had a cause": 910001468,
 }
 
 
@@ -138,7 +143,7 @@ def test_each_variation_of_a_scenario_is_a_new_day_that_can_be_played():
 def test_the_oracle_imports_nothing_from_the_product():
     result = run_python("-c", "import sys, tests.paging_simulator.oracle; print(*sys.modules)")
     modules = result.stdout.split()
-    assert "tests.paging_simulator.oracle.guarantee" in modules, result.stderr
+    assert "tests.paging_simulator.oracle.floor" in modules, result.stderr
     assert [name for name in modules if name.partition(".")[0] == "canopsis"] == []
 
 
@@ -192,56 +197,41 @@ class TestTamperedDay:
     def first_to(self, seen, destination):
         return next(message for message in seen.messages if message.destination == destination)
 
-    def alarm_of(self, seen, entity):
-        return next(alarm for alarm in seen.alarms.values() if alarm.entity == entity)
-
-    @pytest.mark.parametrize(
-        ("destination", "kind"),
-        [("alice-phone", "silence"), ("boss-phone", "page_late"), ("bob@example.org", "page_late")],
-    )
-    def test_oracle_detects_a_dropped_page(self, day, seen, destination, kind):
+    @pytest.mark.parametrize("destination", ["alice-phone", "boss-phone", "bob@example.org"])
+    def test_oracle_detects_a_dropped_page(self, day, seen, destination):
         seen.explanations.clear()
         seen.messages.remove(self.first_to(seen, destination))
-        assert kind in self.kinds(day, seen)
+        assert "page_late" in self.kinds(day, seen)
 
     def test_oracle_detects_an_unnoticed_delivery_failure(self, day, seen):
         page = self.first_to(seen, "alice-phone")
         page.delivered, page.failed = inf, page.delivered
-        assert self.kinds(day, seen) == {"silence", "waited_too_long", "why_untrue"}
+        assert self.kinds(day, seen) == {"page_late", "why_untrue"}
 
-    def test_oracle_detects_a_duplicate_page(self, day, seen):
-        page, delay = self.first_to(seen, "alice-phone"), 5 * MINUTE
+    def test_oracle_detects_a_page_that_breaks_the_pace(self, day, seen):
+        page, delay = self.first_to(seen, "alice-phone"), 2 * MINUTE
         seen.messages.append(replace(page, id="copy", created=page.created + delay, delivered=page.delivered + delay))
-        assert self.kinds(day, seen) == {"flood"}
+        assert self.kinds(day, seen) == {"too_soon"}
 
-    def test_oracle_detects_a_separate_page_for_a_grouped_alarm(self, day, seen):
-        page = self.first_to(seen, "alice-phone")
-        seen.messages.append(replace(page, id="copy", entity="server", alarm_id=self.alarm_of(seen, "server").id))
-        assert self.kinds(day, seen) == {"follower_paged_alone", "flood"}
-
-    def test_oracle_detects_a_page_to_the_previous_shift(self, day, seen):
-        seen.messages.append(replace(self.first_to(seen, "alice-phone"), id="copy", created=self.START + 45 * MINUTE))
-        assert self.kinds(day, seen) == {"page_without_reason"}
-
-    def test_oracle_detects_an_early_step(self, day, seen):
+    def test_oracle_detects_a_page_after_an_acknowledgement(self, day, seen):
         seen.explanations.clear()
-        step = self.first_to(seen, "boss-phone")
-        step.created = step.delivered = step.created - MINUTE
-        assert self.kinds(day, seen) == {"step_too_early"}
+        acknowledged = replace(day, operations=(*day.operations, Act(self.START + 5 * MINUTE, "switch", "ack")))
+        after_ack = simulate(acknowledged)
+        after_ack.explanations.clear()
+        after_ack.messages.append(replace(self.first_to(seen, "boss-phone"), id="copy"))
+        assert "muted_page" in self.kinds(acknowledged, after_ack)
 
-    def test_oracle_detects_an_update_to_the_previous_shift(self, day, seen):
-        resolution = next(message for message in seen.messages if message.is_resolution)
-        seen.messages.append(replace(resolution, id="copy", destination="alice-phone"))
-        assert self.kinds(day, seen) == {"update_off_call"}
+    def test_oracle_detects_a_page_for_a_follower_whose_cause_has_just_recovered(self, day):
+        recovered_at = self.START + 15 * MINUTE
+        outlasted = replace(day, operations=(*day.operations[:2], Report(recovered_at, "switch", OK)))
+        seen = simulate(outlasted)
+        page = next(message for message in seen.messages if message.is_page and message.entity == "server")
+        page.created = page.delivered = recovered_at + 2 * MINUTE
+        assert "page_in_pause" in self.kinds(outlasted, seen)
 
     def test_oracle_detects_an_active_alarm_labelled_resolved(self, day, seen):
         self.first_to(seen, "alice-phone").subject = "Resolved: switch"
         assert self.kinds(day, seen) == {"resolved_while_open"}
-
-    def test_oracle_detects_a_false_unnotified_mark(self, day, seen):
-        rows = self.alarm_of(seen, "switch").rows
-        rows.insert(1, (self.START + MINUTE, rows[0][1]._replace(unnotified=True)))
-        assert self.kinds(day, seen) == {"needless_mark"}
 
     def test_oracle_detects_an_incorrect_explanation(self, day, seen):
         first_page = self.first_to(seen, "alice-phone")
@@ -278,31 +268,19 @@ class TestTamperedAlerts:
     @pytest.fixture
     def seen(self, day):
         observations = simulate(day)
-        assert [message.destination for message in observations.messages] == [*["web-chat"] * 3, "dave-phone"]
+        assert [message.destination for message in observations.messages] == ["web-chat", "web-chat", "dave-phone"]
         assert check_day(day, observations) == []
         return observations
 
-    @pytest.mark.parametrize(
-        ("number", "delay", "kind"),
-        [
-            pytest.param(1, 40, "silence", id="the first alert that joins is named late"),
-            pytest.param(2, MINUTE, "silence", id="the summary is late"),
-            pytest.param(2, -MINUTE, "flood", id="the summary is early"),
-        ],
-    )
-    def test_oracle_detects_a_message_at_the_wrong_time(self, day, seen, number, delay, kind):
-        message = seen.messages[number]
+    @pytest.mark.parametrize(("delay", "kind"), [(MINUTE, "page_late"), (-MINUTE, "too_soon")])
+    def test_oracle_detects_a_second_page_at_the_wrong_time(self, day, seen, delay, kind):
+        message = seen.messages[1]
         message.created = message.delivered = message.created + delay
         assert kind in {violation.kind for violation in check_day(day, seen)}
 
     def test_oracle_detects_an_alert_that_no_message_names(self, day, seen):
-        del seen.messages[2].alerts["c"]
+        del seen.messages[1].alerts["c"]
         assert {violation.detail for violation in check_day(day, seen)} == {"c"}
-
-    def test_oracle_detects_a_summary_without_a_new_alert(self, day, seen):
-        at = self.START + 30 * MINUTE
-        seen.messages.insert(3, replace(seen.messages[2], id="copy", created=at, delivered=at))
-        assert [violation.kind for violation in check_day(day, seen)] == ["flood"]
 
     def test_oracle_detects_a_team_that_an_acknowledgement_left_unpaged(self, day, seen):
         seen.messages.pop()

@@ -158,13 +158,13 @@ def _find_open_alarm(call: Call, thing: ItemLookup) -> Alarm:
 
 def _find_next_addresses(call: Call, alarm: Alarm) -> list[str]:
     """Return the addresses of the next escalation step of an alarm and of its followers."""
-    problems = [
-        problem
+    escalations = [
+        escalation
         for decision in decide_with_relatives(call, [alarm.id])
-        for problem in decision.problems
-        if any(other.id == alarm.id for other in (*problem.member.alarms, (problem.cause or problem.member).alarm))
+        for problem, escalation in decision.escalations.items()
+        if any(other.id == alarm.id for other in (*problem.member.alarms, problem.head.alarm))
     ]
-    return find_next_step(problems)
+    return find_next_step(escalations)
 
 
 def _requested_addresses(call: Call) -> list[str]:

@@ -118,10 +118,11 @@ class _AlarmExplainer:
 
     def _list_relatives(self) -> set[str]:
         """Return the ids of the entities whose alarms cause this one, head its line or have messages that cover it."""
-        causes = (stay.cause.alarm.entity_id for stay in self._part.member.stays)
+        causes = (link.cause.alarm.entity_id for link in self._part.member.links)
         head_id = None if self._alarm.cause is None else self._alarm.cause.alarm_id
         tracked = (alarm for member in self._decision.group.members for alarm in member.alarms)
-        paged = (cover.page.entry.entity_id for problem in self._part.problems for cover in problem.covers)
+        escalations = (self._decision.escalations[problem] for problem in self._part.problems)
+        paged = (sent.page.entry.entity_id for escalation in escalations for sent in escalation.pages)
         return {*causes, *paged, *(alarm.entity_id for alarm in tracked if alarm.id == head_id)}
 
     def _restrict(self, state: ProblemState) -> ProblemState:
@@ -155,8 +156,8 @@ class _AlarmExplainer:
         own, is_truncated = call.ask(about_alarm.deliveries, alarm.id)
         others, is_cut = call.ask(about_alarm.find_covering, alarm, find_covering_ids(part))
         is_truncated |= is_cut
-        rule_ids = {problem.rule_id for problem in list_past_problems(part) if problem.stay is not None}
-        for cause in {stay.cause.alarm for stay in part.member.stays} if rule_ids else ():
+        rule_ids = {problem.rule_id for problem in list_past_problems(part) if problem.link is not None}
+        for cause in {link.cause.alarm for link in part.member.links} if rule_ids else ():
             of_cause, is_cut = call.ask(about_alarm.deliveries, cause.id, rule_ids)
             others += [(cause.entity_id, message) for message in of_cause]
             is_truncated |= is_cut

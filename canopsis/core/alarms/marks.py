@@ -3,7 +3,8 @@
 A mark is a decision about the problem that the operator saw, so it does not cover a worse one, or a new one.
 """
 
-from canopsis.core.alarms.alarm import Alarm, MutingMark
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, MutingMark
+from canopsis.core.alarms.paging_history import Happening
 from canopsis.core.status import STATES, WEIGHTS
 
 _PARTICIPLES: dict[MutingMark, str] = {"ack": "acknowledged", "snooze": "snoozed", "cancel": "cancelled"}
@@ -39,3 +40,8 @@ def keeps_manual_state(alarm: Alarm, reported: int) -> bool:
         return False
     seen = alarm.mark_states.get("state_lock", alarm.state)
     return WEIGHTS[reported] <= max(WEIGHTS[seen], WEIGHTS[alarm.state])
+
+
+def is_ack_removal(happening: Happening) -> bool:
+    """Whether a person removed the alarm's acknowledgement."""
+    return any(step["type"] == "ackremove" and step["author"] != SYSTEM for step in happening.steps)

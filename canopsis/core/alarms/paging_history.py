@@ -80,6 +80,7 @@ class FoldedProblem(msgspec.Struct, frozen=True, array_like=True, gc=False):
     Attributes:
         seconds: For how long the alert failed in them.
         ends_at: When the problem ends unless the alert fails again.
+        state, owners: Its worst state and its last owners, for its report as a past problem.
     """
 
     rule: str
@@ -89,6 +90,8 @@ class FoldedProblem(msgspec.Struct, frozen=True, array_like=True, gc=False):
     ends_at: float
     renewed_at: float
     unmuted_at: float
+    state: int = 0
+    owners: tuple[str, ...] = ()
 
 
 class AlertHistory(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):

@@ -233,10 +233,10 @@ class _TimelineBuilder:
         # The default interval also leaves time for summaries, reports and a person's further channels.
         interval = max([DEFAULT_REPEAT, *(problem.rule.act.repeat or 0.0 for problem in problems)])
         times = [self._last_news_at + interval, self._simulation.next_timer_at]
-        times += [problem.verdict.until or 0.0 for problem in problems]
+        times += [decision.outcomes[problem].verdict.until or 0.0 for problem in problems]
         times += [problem.mute.until for problem in problems if problem.mute]
-        times += [escalation.next_step_at or 0.0 for escalation in decision.escalations]
-        times += [decision.wake_at for problem in problems if problem.state == "not_notified"]
+        times += [escalation.next_step_at or 0.0 for escalation in decision.escalations.values()]
+        times += [decision.wake_at for problem in problems if decision.outcomes[problem].state == "not_notified"]
         return max(at for at in times if at < NEVER)
 
     def _describe_message(self, sent: SentMessage) -> DryRunMessage:

@@ -4,10 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from canopsis.core import status
-from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import ACTIVATE, ENTER, FLAPS, LEAVE, OPENED, RESUME
-from canopsis.core.alarms.paging_history import Happening
 from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
@@ -49,11 +47,6 @@ def word_of_step(step_type: str) -> str:
     An action on one alert counts as a comment. As ``ack``, it would stop the pagers for all of the alarm's alerts.
     """
     return "comment" if step_type in _STEPS_ON_ONE_ALERT else step_type
-
-
-def is_ack_removal(happening: Happening) -> bool:
-    """Whether a person removed the alarm's acknowledgement."""
-    return any(step["type"] == "ackremove" and step["author"] != SYSTEM for step in happening.steps)
 
 
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:

@@ -36,6 +36,11 @@ DEFAULT_ON = (OPENED, TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPE
 
 DEFAULT_AFTER = "5s"
 
+DEFAULT_GROUP_INTERVAL = "5m"
+
+MAX_WAIT = 360.0
+"""Seconds after a page fell due, or a cause recovered, at which all waits end."""
+
 DEFAULT_REPEAT = 3600.0
 """The seconds between reminders of a critical alarm, if its rule sets no ``repeat``."""
 
@@ -88,6 +93,9 @@ class NotificationRule(Rule, kw_only=True):
         Duration | None,
         duration("Remind until somebody acknowledges. Empty: every hour, only if critical.", f"15m, 4h or {NEVER}"),
     ] = None
+    group_interval: Annotated[
+        Duration, duration("After a page, new alerts of the same group share the next one this much later.", "1m or 5m")
+    ] = DEFAULT_GROUP_INTERVAL
     escalate: Annotated[
         list[Escalation], msgspec.Meta(description="Who is notified next if nobody acknowledges.", max_length=20)
     ] = msgspec.field(default_factory=list)
@@ -227,7 +235,8 @@ class NotificationRule(Rule, kw_only=True):
     def _check_direct(self) -> None:
         if not self.notifier:
             raise InputError.missing("to", self.to, f"at least one recipient, or nobody: true. {ADDRESSES_DESCRIPTION}")
-        for name, default in (("after", DEFAULT_AFTER), ("repeat", None), ("escalate", []), ("ack_timeout", None)):
+        defaults = {"after": DEFAULT_AFTER, "group_interval": DEFAULT_GROUP_INTERVAL, "escalate": []}
+        for name, default in (*defaults.items(), ("repeat", None), ("ack_timeout", None)):
             if (given := getattr(self, name)) != default:
                 allowed = "only together with to: move notifier and settings to a receiver, and name it in to"
                 problem = "it works only with 'to'"
@@ -266,6 +275,7 @@ class CompiledRule:
         on: The types of change that the rule reports.
         after: How long a problem must last before the first notification.
         repeat: The time between reminders, if the rule sets one.
+        group_interval: The time between two pages about new alerts of one subject.
         escalate: The delay before each escalation step.
         ack_timeout: How long an acknowledgement lasts.
         reminds_by_default: Whether the rule leaves ``repeat`` empty, and so reminds of critical alarms.
@@ -277,6 +287,7 @@ class CompiledRule:
     body: Template | None
     after: float = 0.0
     repeat: float | None = None
+    group_interval: float = 0.0
     escalate: tuple[float, ...] = ()
     ack_timeout: float | None = None
     reminds_by_default: bool = False
@@ -404,6 +415,7 @@ def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
         body=body,
         after=0.0 if rule.notifier else seconds_of(rule.after, "after"),
         repeat=_parse_repeat(rule.repeat),
+        group_interval=_parse_group_interval(rule.group_interval),
         escalate=delays,
         ack_timeout=None if rule.ack_timeout is None else _parse_ack_timeout(rule.ack_timeout),
         reminds_by_default=bool(rule.to) and rule.repeat is None,
@@ -417,6 +429,14 @@ def _parse_repeat(value: Duration | None) -> float | None:
         return seconds_of(value, "repeat", MIN_REPEAT)
     except InputError as error:
         raise InputError("repeat", value, f"{NEVER}, or {error.allowed}") from None
+
+
+def _parse_group_interval(value: Duration) -> float:
+    seconds = seconds_of(value, "group_interval")
+    if seconds > MAX_WAIT:
+        problem = "{value} is longer than any page may wait"
+        raise InputError("group_interval", value, "a duration of at most 6m", problem=problem)
+    return seconds
 
 
 def _parse_ack_timeout(value: Duration) -> float:

@@ -55,7 +55,8 @@ class Digests:
 
         All of them are combined if they exceed ``allowance``, the number that the rate limit still permits. After an
         on-call handover, the messages about the alarms that are handed over get a digest of their own. So do the
-        reports of past problems. Messages about the alarms in ``without`` stay in the queue.
+        reports of past problems, and the pages that waited for a rule's hours. Messages about the alarms in ``without``
+        stay in the queue.
         """
         # A count reads up to ``allowance`` index keys, so this keeps its cost per message constant.
         self._calls_until_count -= 1
@@ -71,11 +72,7 @@ class Digests:
         messages = [
             self._render(candidate) for candidate in self._ctx.ask(digests.find_candidates, self._lane, held_back)
         ]
-        summarized = [
-            message.alert["alarm_id"]
-            for message in messages
-            if message.context.occasion == "handover" or message.context.past is not None
-        ]
+        summarized = [message.alert["alarm_id"] for message in messages if message.context.comes_in_bulk]
         # If the rate limit allows only one message, a separate summary would delay new problems by a minute.
         if len(summarized) > 1 and allowance > 1:
             # The other messages about these alarms go with them, or the digest would overtake the earlier ones.

@@ -120,7 +120,7 @@ class Dispatcher:
         return recorder, directory
 
     def _read_holds(self, now: float, ctx: Context) -> Holds:
-        self._started_at = self._started_at or now
+        self._started_at = min(self._started_at or now, now)
         if self._settled_until is None:
             self._settled_until = ctx.ask(histories.read_settled_until)
         grouped_until, pending = _read_grouping_lag(ctx)
@@ -168,8 +168,7 @@ class Dispatcher:
                 entry.rule, snapshot, entry.happened, queued_at, entry.receiver, watched=is_page
             )
             document = row.document | {"_id": entry.id}
-            if message.context.occasion == "handover" or message.context.past is not None:
-                # Several messages with this flag share a digest, even below the rate limit.
+            if message.context.comes_in_bulk:
                 document["handover"] = True
             yield delivery_log.with_entry(Insert(document), entry)
 

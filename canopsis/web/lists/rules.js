@@ -18,7 +18,7 @@ const NOTIFIERS = "/api/v1/notifiers";
 const TEXT = { type: "string" };
 const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" } };
 /** What the engine keeps on an alarm for itself. */
-const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "alert_teams", "snoozed_alerts", "recovered_snoozes", "ended_alerts", "resolve_delay", "older", "regrouped_at", "expired_at", "written_by", "_id", "id", "source_type", "with_cause", "paged_at", "paged_by", "failure_clocks", "needs", "worst_state", "worst_output"];
+const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "alert_teams", "snoozed_alerts", "recovered_snoozes", "kept_acks", "recovered_alerts", "ended_alerts", "resolve_delay", "older", "regrouped_at", "expired_at", "written_by", "_id", "id", "source_type", "with_cause", "paged_at", "paged_by", "failure_clocks", "needs", "worst_state", "worst_output"];
 
 const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
 const ofAlert = () => ({ ...ofAlarm(), priority: TEXT });
@@ -97,7 +97,7 @@ function fieldsOf(path, inUse) {
  * Returns the fields of a notification rule: who is told and when; a notifier only as long as nobody is named.
  * @param {Record<string, Schema>} known @param {Record<string, Record<string, Schema>>} instead with the notifier and its settings
  */
-function telling({ on, to, after, repeat, ack_timeout, nobody, hours, holidays, escalate = {} }, instead) {
+function telling({ on, to, after, repeat, group_interval, ack_timeout, nobody, hours, holidays, escalate = {} }, instead) {
   const step = resolved(escalate.items);
   const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, description: "", "x-addresses": true } } };
   const direct = (/** @type {string} */ name) =>
@@ -110,10 +110,11 @@ function telling({ on, to, after, repeat, ack_timeout, nobody, hours, holidays, 
     escalate: { ...escalate, ...ifPaging, title: "Escalation", items, "x-item": { title: "Escalation step {number}", label: "Add an escalation step" } },
     after: { ...after, ...ifPaging, title: "Wait before the first message" },
     repeat: { ...repeat, ...ifPaging, title: "Remind every" },
+    group_interval: { ...group_interval, ...ifPaging, title: "Time between pages about one group", "x-folded": true },
     ack_timeout: { ...ack_timeout, ...ifPaging, title: "Acknowledgements expire after" },
   };
   const unlessNobody = Object.fromEntries(Object.entries(who).map(([name, field]) => [name, { ...field, "x-without": "nobody" }]));
-  return { ...times, otherwise: {}, nobody: {}, on: { ...unlessNobody, nobody, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, ack_timeout: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
+  return { ...times, otherwise: {}, nobody: {}, on: { ...unlessNobody, nobody, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, group_interval: {}, ack_timeout: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
 }
 
 /**

@@ -27,10 +27,10 @@ def site(store):
     return site
 
 
-def test_an_alarm_that_reaches_nobody_pages_whoever_is_on_call_in_any_rota(site):
+def test_an_alarm_that_reaches_nobody_pages_one_of_those_on_call(site):
     site.save("rota", "dba", members=["bob"], start=at(-MINUTE))
     site.checks(2, "web")
-    assert sorted(site.minutes(5)) == [f"{ANN} web opened", f"{BOB} web opened"]
+    assert site.minutes(5) == [f"{BOB} web opened"]
     assert site.alarm("web").get("unnotified") is None
 
 

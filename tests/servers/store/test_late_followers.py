@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.notifications.paging.group import RECOVERY_GRACE
+from canopsis.core.notifications.rule import MAX_WAIT
 from canopsis.runtime.context import StoreContext
 from canopsis.store import change_feed
 from tests.servers.store.test_storms import SWITCH, Site, on_each_host
@@ -48,7 +48,10 @@ def covered(paged):
 
 
 def was_escalated(site):
-    site.run(35)
+    """Whether the next step comes once the followers have had their time to recover."""
+    site.run(1)
+    site.wait(MAX_WAIT)
+    site.run(2)
     return any(message.startswith("boss") for message in site.messages())
 
 
@@ -95,7 +98,7 @@ def test_covered_followers_that_have_recovered_are_not_escalated(covered):
 def test_a_covered_follower_that_outlives_its_cause_is_paged_by_itself(covered):
     covered.checks(0, [SWITCH, *FOLLOWERS[1:]])
     covered.run(1)
-    covered.wait(RECOVERY_GRACE)
+    covered.wait(MAX_WAIT)
     covered.run(2)
     covered.messages()
     occasions = {message.context.occasion for message in covered.last if FOLLOWERS[0] in message.webhook_subject}

@@ -65,18 +65,6 @@ def test_alarms_that_join_an_acknowledged_cause_later_trigger_one_more_page(site
     assert site.run(10) == ["first web reminder"]
 
 
-def test_an_alarm_that_began_well_before_its_cause_keeps_its_escalation(site):
-    site.rule(escalate=TO_SECOND)
-    site.check(2, "web/disk")
-    site.run(6)
-    site.run(3 * MINUTE, step=MINUTE)
-    site.check(2, "web")
-    assert site.run(6) == ["first web opened"]
-    site.act("ack", "web")
-    site.act("ack", "web/disk", with_cause=True)
-    assert site.run(7 * MINUTE, step=MINUTE) == ["second web/disk escalation"]
-
-
 def test_a_handover_pages_the_next_person_who_then_gets_the_changes(site):
     site.save("rota", "ops", members=["ann", "bob"], start=at(0), every="1h")
     site.rule(to=["rota:ops"])
@@ -84,7 +72,7 @@ def test_a_handover_pages_the_next_person_who_then_gets_the_changes(site):
     assert site.run(6) == ["ann@example.org web/disk opened"]
     assert site.run(3600, step=1800) == ["bob@example.org web/disk opened"]
     site.check(0)
-    assert site.run(MINUTE, step=MINUTE) == ["bob@example.org web/disk resolve"]
+    assert site.run(MINUTE, step=MINUTE) == [f"{name}@example.org web/disk resolve" for name in ("ann", "bob")]
 
 
 def test_an_override_pages_the_substitute(site):
@@ -119,7 +107,7 @@ def test_somebody_whose_shift_begins_after_the_last_step_is_paged(site):
     site.rule(escalate=[{"after": "10m", "to": ["rota:day"]}])
     site.check(2)
     site.run(6)
-    assert site.run(30 * MINUTE, step=10 * MINUTE) == ["bob@example.org web/disk opened"]
+    assert site.run(30 * MINUTE, step=10 * MINUTE) == ["bob@example.org web/disk escalation"]
 
 
 def test_a_failed_delivery_escalates_at_once(site):

@@ -10,6 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from canopsis.core.notifications.messages.ack_links import parse_link_id
+from canopsis.core.notifications.messages.context import split_context
 from canopsis.core.rules.notification import BY_HAND, FiledTicket, Message
 from canopsis.engines.notification_sender import delivery, outbox, threads
 from canopsis.engines.notification_sender.engine import NotificationSender
@@ -85,7 +86,7 @@ class Sending:
         facts = {"resource": None, "kind": word, "steps": [] if word == "opened" else [{"type": word}]}
         facts |= {"state": 0 if word == "resolve" else 2} | more
         write = notifications.build_insert(rule, alert | facts, [word], self.now - 1 + number * 1e-4, to)
-        if more.get("context") == HANDOVER or "past" in more.get("context", ()):
+        if split_context(facts)[1].comes_in_bulk:
             write.document["handover"] = True
         notifications.add(self.db, write)
         return str(write.document["_id"])
@@ -633,6 +634,13 @@ def test_past_problems_share_one_summary_with_their_durations(out):
         out.put(host, state=0, context={"occasion": "problem", "past": {"state": 2, "seconds": 1200}})
     assert out.after() == ["5 problems ended before anybody was notified"]
     assert "Was CRITICAL for 20m: e" in out.last.text
+
+
+def test_problems_that_waited_for_the_same_hours_share_one_message(out):
+    out.receiver()
+    for host in "abcde":
+        out.put(host, state=1, context={"occasion": "problem", "waited_for_hours": True})
+    assert out.after() == ["WARNING 5 x alarm on a, b, c and 2 more"]
 
 
 def test_a_handover_with_one_alarm_is_sent_as_a_normal_message(out):

@@ -8,7 +8,7 @@ import pytest
 
 from canopsis.core.business_services.checkpoints import checkpoint_events
 from canopsis.core.decoding.normalise import decode, normalise
-from canopsis.core.notifications.paging.group import RECOVERY_GRACE
+from canopsis.core.notifications.rule import MAX_WAIT
 from canopsis.core.rules.notification import DEFAULT_RULE
 from canopsis.engines.notification_sender.engine import NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
@@ -116,7 +116,7 @@ def test_an_alarm_that_outlives_its_acknowledged_cause_is_listed_and_notified(si
     assert site.lines() == {"web/disk": 0}
     assert site.steps()[2:] == ["join 2", "ack 2", "leave 2", "ackremove 2"]
     assert site.messages() == []
-    site.wait(RECOVERY_GRACE)
+    site.wait(MAX_WAIT)
     assert site.messages() == ["pager: [critical] web/disk: opened", "pager: [resolved] web: resolve"]
 
 
@@ -526,7 +526,7 @@ def test_queued_followers_share_one_page_if_their_cause_recovers_and_they_do_not
     outage.wait(60)
     outage.run(6)
     assert outage.messages() == []
-    outage.wait(RECOVERY_GRACE)
+    outage.wait(MAX_WAIT)
     (page,) = outage.messages()
     assert "59 alarms" in page
 

@@ -467,7 +467,7 @@ def test_an_alarm_is_not_paged_while_one_of_its_alerts_has_reached_nobody(paged,
     assert {"    paged: ann@example.org", "    muted: acknowledged by ann"} <= set(listed)
 
 
-@pytest.mark.parametrize(("is_snoozed", "reason", "seconds"), [(False, "joined", 5), (True, "snoozed", 600)])
+@pytest.mark.parametrize(("is_snoozed", "reason", "seconds"), [(False, "joined", 298), (True, "snoozed", 600)])
 def test_the_forecast_has_the_page_for_an_alert_that_has_joined(paged, is_snoozed, reason, seconds):
     due_at = paged.now + seconds
     paged.check(2, alert_fingerprint="slow", alert_priority="P1")

@@ -39,7 +39,7 @@ def assert_guarantee_holds(*operations, paged=(), **site_fields):
     observations = simulate(day)
     violations = check_day(day, observations)
     missing = [line for line in paged if not was_paged(observations, *line.split())]
-    assert (violations, missing) == ([], []), format_timeline(day, observations, violations)
+    assert (violations, missing) == ([], []), f"Missing: {missing}\n{format_timeline(day, observations, violations)}"
     return observations
 
 

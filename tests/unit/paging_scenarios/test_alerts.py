@@ -3449,7 +3449,7 @@ def test_the_waits_for_a_repair_and_for_a_summary_stay_within_ten_minutes():
     )
 
 
-def test_an_alert_that_a_page_listed_before_it_was_due_is_announced_as_new():
+def test_a_page_that_listed_an_alert_before_it_was_due_covers_it_for_another_rule():
     observations = assert_guarantee_holds(
         Report(at("10:00:00"), "sw1/ports", CRITICAL, key="eth0", labels={"priority": "P1"}),
         Report(at("10:04:00"), "sw1/ports", CRITICAL, key="eth1", labels={"priority": "P3"}),
@@ -3461,8 +3461,8 @@ def test_an_alert_that_a_page_listed_before_it_was_due_is_announced_as_new():
         ),
         paged=["10:05 alice-phone sw1/ports"],
     )
-    _, second = (message for message in observations.messages if message.is_page)
-    assert "1 new alert" in second.subject
+    (page,) = (message for message in observations.messages if message.is_page)
+    assert set(page.alerts) == {"eth0", "eth1"}
 
 
 def test_acknowledgement_from_a_page_about_all_alerts_also_stops_a_later_rule():

@@ -295,7 +295,7 @@ def test_a_failure_after_a_cancelled_alarm_of_a_window_has_closed_is_reported_af
     )
 
 
-def test_a_restart_that_follows_a_gap_and_a_repair_does_not_delay_the_next_step():
+def test_after_a_gap_a_repair_and_a_restart_the_next_step_counts_from_the_first_page():
     assert_guarantee_holds(
         Report(at("07:58:15"), "sw1-h1/sql", WARNING),
         Repair(at("07:58:15"), "sw1-h1/sql", at("08:01:15"), "succeeded", at("08:00:45")),
@@ -306,7 +306,7 @@ def test_a_restart_that_follows_a_gap_and_a_repair_does_not_delay_the_next_step(
             Rota("ops", ("alice", "bob", "carol"), 43200, hours=(at("08:00:00"), at("18:00:00"))),
             Rota("dba", ("dave", "erin"), 28800, hours=(at("08:00:00"), at("18:00:00"))),
         ),
-        paged=["08:19 alice-phone sw1-h1/sql", "08:19 boss-phone sw1-h1/sql"],
+        paged=["08:19 alice-phone sw1-h1/sql", "08:29 boss-phone sw1-h1/sql"],
     )
 
 

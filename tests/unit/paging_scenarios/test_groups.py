@@ -105,8 +105,9 @@ def test_a_cause_that_fails_again_during_the_escalation_of_its_followers_is_page
             "07:52 boss-phone sw1-h0",
             "08:02 ops-chat sw1-h0",
             "08:02 web-chat sw1-h0",
-            "08:02 boss-phone sw1-h0",
+            "08:02 boss-phone sw1-h0/disk",
             "08:02 alice-phone sw1-h0",
+            "08:12 boss-phone sw1-h0",
         ],
     )
 
@@ -375,7 +376,7 @@ def test_the_past_problem_of_a_follower_is_reported_to_its_own_team():
     )
 
 
-def test_a_shift_that_begins_during_the_wait_for_a_cause_does_not_delay_the_next_step():
+def test_a_shift_that_begins_during_the_wait_for_a_cause_gets_the_whole_delay_of_its_step():
     assert_guarantee_holds(
         Report(at("07:59:24.7"), "sw1-h0/sql", CRITICAL),
         Report(at("07:59:24.9"), "sw1", CRITICAL),
@@ -387,7 +388,7 @@ def test_a_shift_that_begins_during_the_wait_for_a_cause_does_not_delay_the_next
             Rota("dba", ("dave", "erin"), 14400),
         ),
         resolve_delay=60,
-        paged=["08:05 alice-phone sw1-h0/sql", "08:14 bob@example.org sw1-h0/sql"],
+        paged=["08:05 alice-phone sw1-h0/sql", "08:20 bob@example.org sw1-h0/sql"],
     )
 
 
@@ -653,7 +654,7 @@ def test_the_repair_of_a_later_cause_does_not_hide_a_failure_from_the_senders_do
     )
 
 
-def test_a_follower_that_was_paged_does_not_wait_for_its_cause_when_a_snooze_ends():
+def test_a_follower_pauses_and_then_escalates_when_the_snooze_of_its_recovered_cause_ends():
     assert_guarantee_holds(
         SaveRule(
             at("08:03:17.3"),
@@ -666,7 +667,7 @@ def test_a_follower_that_was_paged_does_not_wait_for_its_cause_when_a_snooze_end
         rules=(),
         hosts=(Host("sw2-h0", parent="sw2", team="net"),),
         resolve_delay=60,
-        paged=["12:05 bob@example.org sw2-h0"],
+        paged=["12:01 alice-phone sw2-h0", "12:11 bob@example.org sw2-h0"],
     )
 
 
@@ -863,7 +864,7 @@ def test_an_ended_alert_of_an_acknowledged_follower_is_reported_as_past():
     )
 
 
-def test_a_cause_that_fails_again_while_its_follower_escalates_sends_one_message():
+def test_a_cause_that_fails_again_while_its_follower_escalates_begins_at_the_first_step():
     assert_guarantee_holds(
         Report(at("07:42:37"), "sw1-h0", CRITICAL),
         Report(at("07:42:45"), "sw1-h0/disk", CRITICAL),
@@ -872,7 +873,7 @@ def test_a_cause_that_fails_again_while_its_follower_escalates_sends_one_message
         rules=(Rule("rule2", to=("ops-chat",), after=120, escalate=(Step(900, ("rota:ops",)),)),),
         hosts=(Host("sw1-h0", parent="sw1", team="web"),),
         resolve_delay=900,
-        paged=["07:44 ops-chat sw1-h0", "08:04 ops-chat sw1-h0", "08:04 alice-phone sw1-h0"],
+        paged=["07:44 ops-chat sw1-h0", "08:02 alice-phone sw1-h0/disk", "08:04 ops-chat sw1-h0"],
     )
 
 

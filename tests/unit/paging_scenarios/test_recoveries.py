@@ -475,7 +475,7 @@ def test_new_alert_of_an_older_follower_shares_its_reminders():
     )
 
 
-def test_follower_that_shared_a_page_is_paged_again_when_it_returns_after_its_resolution():
+def test_follower_that_shared_a_page_stays_covered_when_it_returns_before_any_resolution():
     assert_guarantee_holds(
         Report(
             at("03:48:08"),
@@ -568,8 +568,6 @@ def test_follower_that_shared_a_page_is_paged_again_when_it_returns_after_its_re
             "04:06 boss-phone sw2-h1",
             "04:06 ops-chat sw2-h1",
             "04:06 dave-phone sw2-h0/app0",
-            "04:18 ops-chat sw2-h0/app0",
-            "04:18 boss-phone sw2-h0/app0",
         ],
     )
 
@@ -693,4 +691,29 @@ def test_postponed_resolution_does_not_go_to_a_shift_that_has_ended():
         hosts=(Host("sw1-h1", parent="sw1", team="dba"), Host("sw1-h2", parent="sw1", team="dba")),
         groups_bursts=True,
         paged=["09:11 pager sw1-h2/pod", "09:16 pager sw1-h1/pod", "09:21 pager sw1-h1/pod"],
+    )
+
+
+def test_the_fallback_is_paged_after_hours_for_a_follower_that_outlasts_its_cause():
+    assert_guarantee_holds(
+        Report(at("12:55:56"), "db1", CRITICAL),
+        Report(at("12:56:06"), "db1/app", CRITICAL),
+        Report(at("13:02:22"), "db1", OK),
+        rules=(Rule("page", to=("alarm:team",), hours=(at("01:00:00"), at("12:57:00"))),),
+        hosts=(Host("db1"),),
+        paged=["12:56 dave-phone db1", "13:08 dave-phone db1/app"],
+    )
+
+
+def test_a_former_follower_keeps_its_step_however_often_it_has_recovered_since():
+    times = ("18:02:06", "18:02:31", "18:03:45", "18:05:01", "18:05:18", "18:06:09", "18:07:35", "18:07:46")
+    assert_guarantee_holds(
+        Report(at("17:53:05"), "db1", CRITICAL),
+        Report(at("17:53:21"), "sw1", CRITICAL),
+        *(Report(at(time), "db1", CRITICAL if number % 2 else OK) for number, time in enumerate(times)),
+        Report(at("18:08:31"), "db1", OK),
+        Report(at("18:09:36"), "db1", CRITICAL),
+        rules=(Rule("page", to=("rota:ops",), after=30, escalate=(Step(900, ("contact:boss",)),)),),
+        hosts=(Host("db1", parent="sw1"),),
+        paged=["17:53 alice-phone sw1", "18:09 boss-phone db1"],
     )

@@ -213,7 +213,6 @@ def test_the_link_for_an_ended_alert_does_not_snooze_another():
         paged=[
             "14:51 pager sw1-h1/app0",
             "15:00 dave-phone sw1-h1/app0",
-            "15:00 alice-phone sw1-h1/app0",
             "15:14 web-chat sw1-h1/app0",
         ],
     )

@@ -151,7 +151,7 @@ def test_an_alarm_stays_marked_while_another_rule_has_yet_to_name_it_in_a_summar
             "10:01 web-chat web1/disk",
             "10:11 alice-phone web1/disk",
             "10:13 ops-chat mq1/disk",
-            "10:16 alice-phone mq1/disk",
+            "10:23 alice-phone mq1/disk",
         ],
     )
 
@@ -345,7 +345,7 @@ def test_similar_alerts_that_get_a_late_cause_still_escalate_in_one_page():
         paged=["10:00 alice-phone web1/disk", "10:03 alice-phone sw1", "10:13 boss-phone sw1"],
     )
     escalations = [message for message in observations.messages if "escalation" in message.happened]
-    assert sorted(message.entity.partition("/")[2] for message in escalations) == ["", "disk"]
+    assert [message.entity for message in escalations] == ["sw1"]
 
 
 def test_a_shared_resolution_leaves_out_an_alarm_whose_page_stands_for_one_that_still_fails():
@@ -497,7 +497,7 @@ def test_summary_begins_with_an_own_alert_and_not_one_known_as_the_fallback():
     )
 
 
-def test_wait_for_a_summary_does_not_delay_the_step_after_an_acknowledged_handover():
+def test_an_acknowledgement_that_is_removed_after_a_handover_pages_the_new_shift_at_once():
     assert_guarantee_holds(
         Report(at("07:53:55.7"), "sw2-h0/pod", CRITICAL),
         Act(at("07:54:52.908"), "sw2-h0/pod", "ack", on_cause=True),
@@ -517,13 +517,8 @@ def test_wait_for_a_summary_does_not_delay_the_step_after_an_acknowledged_handov
             "07:54 bob@example.org sw2-h0/pod",
             "07:57 carol-sms sw1-h1/pod",
             "08:01 carol-call sw1-h1/pod",
-            "08:02 carol-sms sw2-h0/pod",
-            "08:06 carol-call sw2-h0/pod",
-            "08:07 boss-phone sw2-h0/pod",
-            "09:07 carol-sms sw2-h0/pod",
-            "09:07 carol-call sw2-h0/pod",
-            "10:07 carol-sms sw2-h0/pod",
-            "10:07 carol-call sw2-h0/pod",
+            "07:57 carol-sms sw2-h0/pod",
+            "08:01 carol-call sw2-h0/pod",
         ],
     )
 
@@ -582,7 +577,7 @@ def test_alert_that_waited_for_a_repair_does_not_wait_again_after_the_summary_of
     )
 
 
-def test_summary_from_another_rule_does_not_delay_the_chat_message_after_a_repair():
+def test_a_page_about_a_similar_alert_also_names_the_one_that_waits_for_a_repair():
     assert_guarantee_holds(
         Report(
             at("05:53:12"),
@@ -613,7 +608,7 @@ def test_summary_from_another_rule_does_not_delay_the_chat_message_after_a_repai
             Rota("dba", ("dave", "erin"), 14400, hours=(at("08:00:00"), at("18:00:00"))),
         ),
         groups_bursts=True,
-        paged=["05:53 ops-chat sw1-h3/pod", "05:53 web-chat sw1-h3/pod", "05:59 ops-chat sw1-h0/pod"],
+        paged=["05:53 ops-chat sw1-h3/pod", "05:53 web-chat sw1-h3/pod", "05:53 ops-chat sw1-h0/pod"],
     )
 
 

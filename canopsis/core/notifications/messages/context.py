@@ -42,10 +42,14 @@ CAME_BACK_AFTER = ("ok", "unmatched")
 
 
 class PastProblem(msgspec.Struct, frozen=True):
-    """A problem that ended before its page arrived: its worst state, and for how many seconds the check failed."""
+    """A problem that ended before its page arrived: its worst state, and for how many seconds the check failed.
+
+    ``present_state`` is that of its host or service when the message was written.
+    """
 
     state: int
     seconds: float
+    present_state: int = 0
 
 
 class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -56,15 +60,17 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         previous_state: The alarm's state in the previous message about it, if there was one.
         unanswered: Who was notified before and has not acknowledged.
         unreachable: Who should have been notified before, but could not be reached.
+        gaps: A sentence for each address of an earlier step that names nobody.
+        own_alert: In a page about a cause that the recipient is not paged for, their own worst alert.
+        waited_for_hours: Whether the problem has waited for the hours of its rule.
         next_at: When the next escalation step is due, in seconds since the epoch.
         next_to: Who is notified at ``next_at``.
         new_followers: How many alarms joined the group, or got worse, after its root cause was acknowledged.
         former_cause: The name of the root-cause alarm that this alarm is no longer grouped under.
         late_followers: The names of the first few alarms that joined the group long after the last message about it.
-        alerts: The ids of the firing alerts that it pages for, the new ones first.
-        new_alerts: How many alerts are new or worse since the recipient's last page, including those that ended.
-        ended_alerts: The texts of the alerts that were due for a page, and ended before one named them. With the
-            occasion ``alerts_ended``, those of the recipient's alerts.
+        alerts: The ids of the firing alerts that it pages for, the worst first.
+        new_alerts: How many alerts are new or worse since the recipient's last page.
+        ended_alerts: In a report of a past problem, or with the occasion ``alerts_ended``, the texts of those alerts.
         remaining_alerts: With that occasion, how many alerts of the alarm still fire.
         resumed_after: Why the rule had stopped paging, as a reason code such as ``snoozed`` or ``ok``.
         resumed_because: What ended an acknowledgement, a snooze or a cancellation, as the alarm's history has it.
@@ -83,6 +89,9 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     previous_state: int | None = None
     unanswered: tuple[str, ...] = ()
     unreachable: tuple[str, ...] = ()
+    gaps: tuple[str, ...] = ()
+    own_alert: str = ""
+    waited_for_hours: bool = False
     next_at: float | None = None
     next_to: tuple[str, ...] = ()
     new_followers: int = 0
@@ -102,6 +111,11 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     repair_output: str = ""
     person_names: dict[str, str] = {}
     team_names: dict[str, str] = {}
+
+    @property
+    def comes_in_bulk(self) -> bool:
+        """Whether several such messages fall due together, and so share a digest even below the rate limit."""
+        return self.occasion == "handover" or self.past is not None or self.waited_for_hours
 
     def get_name(self, person: str) -> str:
         return self.person_names.get(person, person)

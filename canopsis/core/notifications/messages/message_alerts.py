@@ -29,22 +29,12 @@ def count_alerts(alerts: Sequence[Alert]) -> int:
     return sum(alert.count for alert in alerts)
 
 
-def reports_only_ended(context: MessageContext) -> bool:
-    """Whether a page is sent only because of alerts that have already ended."""
-    has_no_other_news = context.occasion == "new_alerts" and context.new_alerts == len(context.ended_alerts)
-    return bool(context.ended_alerts) and (has_no_other_news or not context.alerts)
-
-
 def summarize_counts(snapshot: Mapping[str, Any], context: MessageContext) -> str:
     """Return a note such as ``2 new alerts, 5 firing`` for the subject. An SMS or a call may have nothing else."""
-    firing, ended = count_alerts(read_alerts(snapshot)), len(context.ended_alerts)
-    if reports_only_ended(context):
-        return f"{counted(ended, 'alert')} already ended, {firing or 1} firing"
+    firing = count_alerts(read_alerts(snapshot))
     if context.occasion == "new_alerts" and not context.resumed_after:
         news = counted(context.new_alerts or 1, "new alert")
         return f"{news}, {firing} firing" if firing > 1 else news
-    if ended:
-        return f"{counted(firing, 'alert')}, {ended} already ended"
     return counted(firing, "alert") if firing > 1 else ""
 
 

@@ -109,6 +109,8 @@ def explain(alert: Mapping[str, Any], happened: Sequence[str], context: MessageC
     if context.request is not None:
         return _explain_request(context.request, context)
     sentences = [_explain_occasion(alert, happened, context), *_name_earlier_recipients(context)]
+    if context.own_alert:
+        sentences.insert(0, f"Your worst alert is {one_line(context.own_alert, MAX_COMMENT).rstrip('.')}.")
 
     if message_status(alert, happened) == "closed":
         how = "This alarm was closed"
@@ -143,7 +145,7 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
     # Rules with a notifier, and messages that an older release queued, have no context.
     is_escalation = ESCALATED in happened
     is_reminder = REPEATED in happened
-    names_people = bool(context.unanswered or context.unreachable)
+    names_people = bool(context.unanswered or context.unreachable or context.gaps)
 
     match "resumed" if context.resumed_after else context.occasion:
         case "handover":
@@ -185,6 +187,7 @@ def _name_earlier_recipients(context: MessageContext) -> Iterator[str]:
         yield f"{join_names(context.unanswered)} did not respond."
     if context.unreachable:
         yield f"{join_names(context.unreachable)} could not be reached."
+    yield from context.gaps
 
 
 def _explain_state_change(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:

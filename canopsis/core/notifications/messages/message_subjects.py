@@ -14,7 +14,7 @@ from canopsis.core.notifications.messages.alert_wording import (
     find_lead_alert,
 )
 from canopsis.core.notifications.messages.context import MessageContext, PastProblem
-from canopsis.core.notifications.messages.message_alerts import reports_only_ended, summarize_counts
+from canopsis.core.notifications.messages.message_alerts import summarize_counts
 from canopsis.core.notifications.messages.message_reasons import find_actions, is_flapping
 from canopsis.core.notifications.messages.message_status import count_active_followers, message_status
 from canopsis.core.notifications.messages.wording import counted, format_duration, join_names, one_line, title_of
@@ -117,7 +117,8 @@ def _past_subject(alert: Mapping[str, Any], title: str, past: PastProblem) -> st
     what = f"{STATES[past.state].upper()} for {format_duration(past.seconds)}" if past.state else "a problem"
     group = alert.get("followers")
     related = f" ({counted(group['alarms'], 'related alarm')})" if group else ""
-    return f"Was {what}: {title}{related}"
+    now = f", now {STATES[past.present_state].upper()}" if past.present_state else ""
+    return f"Was {what}{now}: {title}{related}"
 
 
 def _ended_alerts_subject(alert: Mapping[str, Any], names: AlarmNames, context: MessageContext) -> str:
@@ -142,7 +143,7 @@ def _describe_problem(
     title, group = names.title, alert.get("followers")
     note = ", ".join(filter(None, (_choose_note(alert, happened, context), summarize_counts(alert, context))))
     suffix = f" ({note})" if note else ""
-    output = summarize_output({"output": context.ended_alerts[0]} if reports_only_ended(context) else alert)
+    output = summarize_output(alert)
     headline = names.place
     service = alert.get("business_service")
     if service and not service.get("is_budget"):

@@ -1,4 +1,4 @@
-"""Finds what an action from a page covers: only the alerts whose escalation sent that page."""
+"""Finds what an action from a page covers: only the alerts that the page was sent for."""
 
 from collections.abc import Callable, Collection, Sequence
 from typing import Literal, NamedTuple
@@ -8,12 +8,12 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.alerts import firing_alerts, worst
 from canopsis.core.alarms.labels import differ_only_in_severity
-from canopsis.core.alarms.paging_history import NEVER
 from canopsis.core.event_types.alerts import WITHOUT_KEY
+from canopsis.core.notifications.paging.coverage import find_own_claim
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Member, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
-from canopsis.core.notifications.paging.problems import Problem, find_own_claim
+from canopsis.core.notifications.paging.problems import Problem
 from canopsis.core.status import WEIGHTS
 
 
@@ -45,7 +45,7 @@ def find_targets(page: LogEntry, decision: Decision, read_alerts: Callable[[str]
     ]
     covered: dict[Member, set[int]] = {}
     for problem in failing:
-        if _is_paged_by(problem, page, about, decision):
+        if _was_sent_for(problem, page, decision):
             covered.setdefault(problem.member, set()).add(problem.timeline.alert)
 
     paged: dict[Member, set[int]] = {}
@@ -105,25 +105,21 @@ def _list_milder_twins(alerts: Sequence[Alert], *, among: Collection[str], of: C
     ]
 
 
-def _is_paged_by(problem: Problem, page: LogEntry, about: Member | None, decision: Decision) -> bool:
-    """Whether a page is about a problem, and comes from the problem's escalation."""
-    page_id = page.page_id or page.id
-    covers = [cover for cover in problem.covers if (cover.page.entry.page_id or cover.page.entry.id) == page_id]
-    # A page about a cause still covers a follower that it counted, even if the follower has left the group.
-    joined_at = next((stay.start for stay in problem.stays if stay.cause is about), NEVER)
-    was_counted = max(joined_at, problem.timeline.began_at) <= page.at and any(cover.claim for cover in covers)
-    is_about_problem = was_counted or _is_named(problem, page) or about in (problem.member, problem.cause)
-    if not is_about_problem or _was_listed_as_snoozed(problem, page):
+def _was_sent_for(problem: Problem, page: LogEntry, decision: Decision) -> bool:
+    escalation, page_id = decision.escalations[problem], page.page_id or page.id
+    is_named = any((sent.page.entry.page_id or sent.page.entry.id) == page_id for sent in escalation.pages)
+    # A page about a cause covers the followers that join soon after it only while they follow that cause.
+    is_named &= problem.timeline.began_at <= page.at or problem.link is not None
+    if not is_named or _was_listed_as_snoozed(problem, page):
         return False
-
-    is_responsible = _is_responsible(problem, page, decision)
-    claim = find_own_claim(problem, page.claims, decision.group)
-    if claim is None:
-        # One page can serve several rules, also one that fell due a moment after it was sent.
-        return bool(covers) and is_responsible
+    # One page can serve several rules, also one that fell due a moment after it was sent.
+    recipient = escalation.recipients.get(page.destination)
+    if recipient is not None and not recipient.step.is_fallback:
+        return True
     # If the rule was edited after the page, an alert that began to match later may have other recipients.
-    was_matched = max(problem.timeline.began_at, problem.matched_at) <= page.at
-    return was_matched or is_responsible or claim.signature == problem.rule.act.signature
+    claim = find_own_claim(problem, page.claims, decision.group)
+    matched_at = max(problem.timeline.began_at, (problem.member.history.matched_late or {}).get(problem.rule_id, 0.0))
+    return claim is not None and (matched_at <= page.at or claim.signature == problem.rule.act.signature)
 
 
 def _is_named(problem: Problem, page: LogEntry) -> bool:
@@ -139,15 +135,6 @@ def _was_listed_as_snoozed(problem: Problem, page: LogEntry) -> bool:
         return False
     mentions = page.mentions[problem.member.alarm.entity_id]
     return not mentions[problem.alert_id].claims and any(other.claims for other in mentions.values())
-
-
-def _is_responsible(problem: Problem, page: LogEntry, decision: Decision) -> bool:
-    """Whether the page's destination is now a recipient of a problem. The fallback counts only for the page's rule."""
-    for escalation in decision.escalations:
-        is_recipient = problem in escalation.covered_problems and page.destination in escalation.responsible
-        if is_recipient and (page.destination not in escalation.fallback or page.rule == escalation.rule_id):
-            return True
-    return False
 
 
 def keep_covered_alerts(alarm: Alarm, target: Target) -> Alarm:

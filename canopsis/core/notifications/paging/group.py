@@ -10,17 +10,14 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.core.alarms.paging_history import NEVER, Mute, PagingHistory, Phase
+from canopsis.core.alarms.paging_history import NEVER, Happening, Mute, PageRequest, PagingHistory, Phase
+from canopsis.core.notifications.paging.clock_changes import find_last_change
 from canopsis.core.notifications.paging.log import Log
 from canopsis.core.notifications.paging.timelines import MutePeriod, Timeline, find_timelines
 from canopsis.core.notifications.recipients.directory import Directory
-from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.notifications.rule import MAX_WAIT, ActiveRule
 from canopsis.core.runbooks.hold import RepairHold
 from canopsis.core.status import WEIGHTS
-
-RECOVERY_GRACE = 360.0
-"""Seconds that the followers of a recovered cause get to report. Retries then still fit in the guaranteed ten minutes.
-"""
 
 REJOINING_TIME = 5.0
 """A follower that rejoins its cause within this many seconds, as after failing again, counts as never having left."""
@@ -72,11 +69,9 @@ class TrackedAlarm:
         has_changed = any(len(alert.spans) > 1 for alert in self.history.alerts)
         return "" if has_changed or len(self.group_keys) != 1 or self.shape is None else self.history.phases[-1].cause
 
-    @property
+    @cached_property
     def changed_at(self) -> float:
-        history = self.history
-        times = [alert.spans[-1].at for alert in history.alerts] + [phase.at for phase in history.phases[-1:]]
-        return max([history.closed_at, *times])
+        return find_last_change(self.history)
 
 
 @dataclass(frozen=True)
@@ -103,7 +98,7 @@ class Holds:
     mute_margin: float = MUTE_MARGIN
 
 
-class Stay(NamedTuple):
+class CauseLink(NamedTuple):
     """A time in which an alarm had a cause.
 
     Attributes:
@@ -127,7 +122,7 @@ class Member:
     """
 
     alarms: list[TrackedAlarm]
-    stays: list[Stay] = field(default_factory=list)
+    links: list[CauseLink] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         self.alarm = self.alarms[0]
@@ -142,8 +137,7 @@ class Member:
     def similar(self) -> str:
         """The key of its group of similar alerts.
 
-        For paging, the last member that still fails remains in its group. So does one that has got a cause, for the
-        escalations that it keeps.
+        For paging, the last member that still fails remains in its group.
         """
         for phase in dropwhile(attrgetter("cause"), reversed(self.history.phases)):
             if phase.similar or phase.cause or phase.mutes or not phase.is_failing:
@@ -160,6 +154,16 @@ class Member:
         spans = (span for alert in self.history.alerts for span in alert.spans if span.routes)
         newest = max(spans, key=lambda span: span.at, default=None)
         return () if newest is None else newest.routes[0].owners
+
+    @property
+    def is_left_to_cause(self) -> bool:
+        """Whether a cause rule leaves it to the team of its latest cause."""
+        return next((phase.is_left_to_cause for phase in reversed(self.history.phases) if phase.cause), False)
+
+    def list_requests(self) -> list[tuple[Happening, PageRequest]]:
+        """Return the pages by hand."""
+        requests = ((happening, happening.request) for happening in self.history.happenings)
+        return [(happening, request) for happening, request in requests if request and request.kind != "assign"]
 
     @cached_property
     def mute_periods(self) -> list[MutePeriod]:
@@ -215,15 +219,6 @@ class Group:
         running = (m for m in self.members if any(self.now < timeline.ends_at for timeline in m.alarm.timelines))
         return {alarm.entity_id for member in running if member.is_open for alarm in member.alarms}
 
-    @cached_property
-    def similar_histories(self) -> dict[str, set[str]]:
-        """The ids of the histories in each group of similar alerts."""
-        by_key: dict[str, set[str]] = {}
-        for member in self.members:
-            if member.similar:
-                by_key.setdefault(member.similar, set()).add(member.history.id)
-        return by_key
-
     def wake_by(self, at: float) -> None:
         if self.now < at < min(self.wake_at, NEVER):
             self.wake_at = at
@@ -268,27 +263,27 @@ def build_members(alarms: Collection[TrackedAlarm], log: Log, holds: Holds, *, m
     members += [Member(same) for same in alike.values() if same]
     members_by_cause_id = {cause_id: by_alarm[cause] for cause_id, cause in causes.items()}
     for member in members:
-        member.stays = _find_stays(member, members_by_cause_id)
+        member.links = _find_links(member, members_by_cause_id)
     return members
 
 
-def _find_stays(member: Member, causes: Mapping[str, Member]) -> list[Stay]:
-    stays: list[Stay] = []
+def _find_links(member: Member, causes: Mapping[str, Member]) -> list[CauseLink]:
+    links: list[CauseLink] = []
     for cause_id, joined_at, left_at in _list_causes(member.history.phases):
         # If the cause was deleted or cannot be read, the alarm pages for itself.
         if (cause := causes.get(cause_id)) is None or cause is member:
             continue
         is_failing, since = cause.find_change(left_at)
-        recovered_at, end = (NEVER, left_at) if is_failing else (since, since + RECOVERY_GRACE)
+        recovered_at, end = (NEVER, left_at) if is_failing else (since, since + MAX_WAIT)
         if not is_failing and any(phase.is_dismissed and phase.at == since for phase in cause.history.phases):
             recovered_at, end = NEVER, since
         start = joined_at
-        if stays and stays[-1].cause is cause and joined_at <= stays[-1].end + REJOINING_TIME:
-            start = stays.pop().start
-        elif stays and joined_at < stays[-1].end:
-            stays[-1] = stays[-1]._replace(end=joined_at)
-        stays.append(Stay(cause, start, end, recovered_at, left_at))
-    return stays
+        if links and links[-1].cause is cause and joined_at <= links[-1].end + REJOINING_TIME:
+            start = links.pop().start
+        elif links and joined_at < links[-1].end:
+            links[-1] = links[-1]._replace(end=joined_at)
+        links.append(CauseLink(cause, start, end, recovered_at, left_at))
+    return links
 
 
 def _list_causes(phases: Iterable[Phase]) -> list[tuple[str, float, float]]:

@@ -47,6 +47,16 @@ def choose_update_channels(update: LogEntry, thread: Sequence[LogEntry], group: 
     return matching[:1] or [name for name in _list_defaults(person, group) if name not in unsuitable]
 
 
+def list_quiet_channels(contact_id: str, group: Group) -> list[str]:
+    """Return those of a person's channels and addresses that do not ring a phone, such as their mailbox."""
+    directory = group.directory
+    if (person := directory.contacts.get(contact_id)) is None:
+        return []
+    addresses = (*(channel.to for channel in person.channels), *person.to)
+    names = (directory.destination_name(address, person) for address in addresses)
+    return [name for name in names if name is not None and directory.is_quiet(name)]
+
+
 def has_channels(contact_id: str, state: int, group: Group) -> bool:
     person = group.directory.contacts[contact_id]
     return bool(_list_defaults(person, group) or match_channels(person, state, group, at=group.now))

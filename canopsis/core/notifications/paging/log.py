@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from typing import Literal, NamedTuple
 
 import msgspec
@@ -12,19 +13,19 @@ Kind = Literal["page", "past", "update", "resolution"]
 Result = Literal["pending", "delivered", "failed"]
 
 NO_DESTINATION = ""
-"""The destination of an entry that only records a step or a resolution that needed no message of its own."""
+"""The destination of an entry that only records a resolution that needed no message of its own."""
 
 OWN_NOTIFIER = "(notifier)"
 """The destination of a message that a rule sent with its own notifier."""
 
 
 class Claim(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """An escalation that a message was sent for, and how far it had come.
+    """A rule and a team that a message was sent for.
 
     Attributes:
         signature: That of the rule, so that its escalations go on if it gets another id.
-        step: The highest step so far. The rule's ``to`` is step 0.
-        step_at: When the escalation took that step.
+        step: The step that the message took. It is 0 for the rule's ``to``, and for any further page of a step.
+        step_at: When it did.
         counts: Whether a delivery to this destination meant that somebody was reached. A chat room may not.
     """
 
@@ -63,6 +64,7 @@ class LogEntry(msgspec.Struct, kw_only=True, omit_defaults=True, gc=False):
         via_rota: Whether the destination got it only because its contact was on call.
         state: The state of the alarm.
         group_state: The worst state among the alarm and the followers that it paged for.
+        urgency: The rank of the highest priority among the alerts that it paged for.
         mentions: The alerts that it names or counts, by entity and alert id. The followers of a cause are not listed.
         shared_with: For a resolution without a destination, the one that learnt of it with another alarm's.
         result: This is not stored with the entry, but read from the outbox row.
@@ -89,6 +91,7 @@ class LogEntry(msgspec.Struct, kw_only=True, omit_defaults=True, gc=False):
     event_id: str = ""
     state: int = 0
     group_state: int = 0
+    urgency: int = 0
     claims: tuple[Claim, ...] = ()
     mentions: dict[str, dict[str, Mention]] = {}
     shared_with: str = ""
@@ -136,9 +139,13 @@ class Thread(NamedTuple):
 
 
 class Log:
-    """The entries about a group of alarms, indexed for the questions that paging asks."""
+    """The entries about a group of alarms, indexed for the questions that paging asks.
 
-    def __init__(self, entries: Iterable[LogEntry]) -> None:
+    A page that is dated after ``until`` covers nothing. The clock has been set back, so its age is not known.
+    """
+
+    def __init__(self, entries: Iterable[LogEntry], until: float = inf) -> None:
+        self._until = until
         self.entries = sorted(entries, key=lambda entry: (entry.at, entry.number))
         self._about: dict[str, list[Page]] = {}
         self._mentioning: dict[str, list[Page]] = {}
@@ -154,7 +161,8 @@ class Log:
         self._by_history.setdefault(entry.history, []).append(entry)
         threads = self._threads.setdefault(entry.history, {})
         informed = entry.shared_with or entry.destination
-        if entry.kind == "resolution" or "resolve" in entry.happened:
+        says_resolved = entry.kind == "resolution" or "resolve" in entry.happened
+        if says_resolved:
             threads.pop(informed, None)
         elif entry.destination not in (NO_DESTINATION, OWN_NOTIFIER):
             threads.setdefault(entry.destination, []).append(entry)
@@ -162,11 +170,11 @@ class Log:
         if entry.page_id in by_page_id:
             by_page_id[entry.page_id].copies.append(entry)
             return
-        if entry.kind in ("past", "resolution"):
+        if says_resolved:
             for page in self._mentioning.get(entry.entity_id, ()):
                 if page.entry.at < entry.at and page.entry.destination == informed:
                     page.ended.add(entry.entity_id)
-        if entry.kind in ("page", "past"):
+        if entry.kind in ("page", "past") and entry.at <= self._until:
             page = by_page_id[entry.page_id or entry.id] = Page(entry, [entry])
             self.pages.append(page)
             self._to.setdefault(entry.destination, []).append(page)
@@ -179,12 +187,6 @@ class Log:
 
     def pages_mentioning(self, entity_id: str) -> Sequence[Page]:
         return self._mentioning.get(entity_id, ())
-
-    def is_mentioned_after(self, entity_id: str, page: Page) -> bool:
-        """Whether a page's destination has a newer page that names an entity, and that no resolution has outdated."""
-        others = (other for other in self.pages_mentioning(entity_id) if not other.is_outdated)
-        destination, at = page.entry.destination, page.entry.at
-        return any(other.entry.destination == destination and other.entry.at > at for other in others)
 
     def pages_to(self, destination: str) -> Sequence[Page]:
         return self._to.get(destination, ())
@@ -208,7 +210,7 @@ class Log:
         for entry in reversed(self.entries):
             if entry.at >= before or entry.result == "pending":
                 continue
-            escalations = tuple((claim.rule, claim.owners) for claim in entry.claims)
+            escalations = tuple((claim.rule, claim.owners, claim.step) for claim in entry.claims)
             is_fallback = entry.occasion == "fallback"
             key = entry.history, entry.destination, entry.channel, entry.kind, is_fallback, entry.result, escalations
             mentions = {(entity_id, alert_id) for entity_id, alerts in entry.mentions.items() for alert_id in alerts}

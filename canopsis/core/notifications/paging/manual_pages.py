@@ -10,13 +10,16 @@ from itertools import accumulate, dropwhile, pairwise
 
 from msgspec import structs
 
+from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.alarms.paging_history import NEVER, AlertSpan, Happening, PageRequest
-from canopsis.core.notifications.paging.escalation import Escalation, Goal
+from canopsis.core.notifications.paging.coverage import list_pages
+from canopsis.core.notifications.paging.escalation import Escalation, escalate
 from canopsis.core.notifications.paging.group import Group, Member
-from canopsis.core.notifications.paging.problems import Cover, Problem
+from canopsis.core.notifications.paging.needs import Need
+from canopsis.core.notifications.paging.problems import Problem
 from canopsis.core.notifications.paging.timelines import Timeline
-from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, Mode, Step
+from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, Step
 from canopsis.core.notifications.rule import Escalation as RuleStep
 from canopsis.core.rules.rule_set import LoadedRule
 from canopsis.core.schedules.schedule import Schedule
@@ -32,14 +35,9 @@ def claim_name(happening: Happening) -> str:
     return f"{BY_HAND} {happening.event_id}"
 
 
-def list_requests(member: Member) -> list[tuple[Happening, PageRequest]]:
-    requests = ((happening, happening.request) for happening in member.history.happenings)
-    return [(happening, request) for happening, request in requests if request and request.kind != "assign"]
-
-
-def find_manual_escalations(member: Member, problems: Sequence[Problem], group: Group) -> Iterator[Escalation]:
+def escalate_requests(member: Member, problems: Sequence[Problem], group: Group) -> Iterator[Escalation]:
     """Yield an escalation for each page by hand that goes on. ``problems`` are those of the alarm and its followers."""
-    requests = list_requests(member)
+    requests = member.list_requests()
     for happening, request in requests:
         state = _find_state(member, happening, group)
         if not state:
@@ -50,39 +48,38 @@ def find_manual_escalations(member: Member, problems: Sequence[Problem], group: 
             steps += _find_seconds_on_call(request, owners, group)
         elif not any(later.at > happening.at and other.kind == "escalate" for later, other in requests):
             steps += _find_remaining_steps(request, problems)
-        problem = _build_problem(member, happening, steps, state=state, group=group)
+        problem = _build_problem(member, happening, steps, state)
+        pages = list_pages(problem, group)
         if not _is_muted_since(member, happening, request, group):
-            yield Escalation([problem], Goal.RESPONSE, group)
-        elif not any(cover.page.is_delivered for cover in problem.covers) and happening.at > group.holds.settled_until:
-            yield Escalation([problem], Goal.SINGLE_PAGE, group)
+            yield escalate(problem, pages, Need.RESPONSE, group)
+        elif not any(sent.page.is_delivered for sent in pages) and happening.at > group.holds.settled_until:
+            yield escalate(problem, pages, Need.SINGLE_PAGE, group)
 
 
-def find_next_step(problems: Collection[Problem]) -> list[str]:
-    """Return the addresses of each rule's next escalation step. ``problems`` include those of the followers."""
-    paging = [problem for problem in problems if problem.rule.act.mode is Mode.PAGING and problem.timeline.is_failing]
-    claims = {problem: _list_all_claims(problem) for problem in paging}
-    paged = {to for problem in paging for step in problem.rule.act.steps[: max(claims[problem]) + 1] for to in step.to}
-    for problem in paging:
-        requests = (
-            request
-            for happening, request in list_requests(problem.cause or problem.member)
-            if happening.at >= problem.timeline.began_at
-        )
-        paged.update(to for request in requests if request.kind == "escalate" for to in request.to)
+def find_next_step(escalations: Collection[Escalation]) -> list[str]:
+    """Return the addresses of each rule's next step, given the escalations of an alarm and of its followers."""
+    by_rules = (escalation for escalation in escalations if escalation.problem.request is None)
+    paging = [escalation for escalation in by_rules if escalation.problem.timeline.is_failing]
+    paged = {address for escalation in paging for address in _list_paged_addresses(escalation)}
     of_running: list[str] = []
     of_stopped: list[str] = []
-    for problem in paging:
-        steps = problem.rule.act.steps
-        step = max((cover.claim.step for cover in problem.covers if cover.claim), default=len(steps))
-        if problem.mute is None and step + 1 < len(steps):
-            of_running += steps[step + 1].to
+    for escalation in paging:
+        steps = escalation.problem.rule.act.steps
+        if escalation.has_begun and escalation.next_step:
+            of_running += steps[escalation.next_step].to
         of_stopped += next((later.to for later in steps[1:] if not paged.issuperset(later.to)), ())
     return list(dict.fromkeys(of_running or of_stopped))
 
 
-def _list_all_claims(problem: Problem) -> list[int]:
-    claims = (claim for cover in problem.covers for claim in cover.page.entry.claims)
-    return [-1, *(claim.step for claim in claims if claim.rule == problem.rule_id)]
+def _list_paged_addresses(escalation: Escalation) -> Iterator[str]:
+    """Yield the addresses of the steps that a problem has taken, also before a mute or at an operator's request."""
+    problem = escalation.problem
+    claims = (claim for sent in escalation.pages for claim in sent.page.entry.claims if claim.rule == problem.rule_id)
+    for step in problem.rule.act.steps[: max((claim.step for claim in claims), default=-1) + 1]:
+        yield from step.to
+    for happening, request in problem.head.list_requests():
+        if request.kind == "escalate" and happening.at >= problem.timeline.began_at:
+            yield from request.to
 
 
 def _find_state(member: Member, happening: Happening, group: Group) -> int:
@@ -97,7 +94,7 @@ def _find_state(member: Member, happening: Happening, group: Group) -> int:
     return max(states, key=WEIGHTS.__getitem__, default=0)
 
 
-def _build_problem(member: Member, happening: Happening, steps: Sequence[Step], *, state: int, group: Group) -> Problem:
+def _build_problem(member: Member, happening: Happening, steps: Sequence[Step], state: int) -> Problem:
     later_steps = [RuleStep(after=step.delay, to=list(step.to)) for step in steps[1:]]
     recipients = structs.replace(DEFAULT_RULE.rule, to=list(steps[0].to), escalate=later_steps)
     delays = tuple(step.delay for step in steps[1:])
@@ -105,12 +102,17 @@ def _build_problem(member: Member, happening: Happening, steps: Sequence[Step], 
     rule = LoadedRule(recipients, compiled, matches=bool, place=0, schedule=_ALWAYS, document=None)
     at, name = happening.at, claim_name(happening)
     timeline = Timeline(-1, name, "", began_at=at, latest=AlertSpan(at, state), renewed_at=at)
-    problem = Problem(member, timeline, rule, name, member.owners, member.history.id, ready_at=at, request=happening)
-    # No other page stands in for it, because it carries the operator's note.
-    for page in group.log.pages_about(member.history.id):
-        if claim := next((claim for claim in page.entry.claims if claim.rule == name), None):
-            problem.covers.append(Cover(page, claim, is_current=True, is_severe=True, is_counting=claim.counts))
-    return problem
+    return Problem(
+        member=member,
+        timeline=timeline,
+        rule=rule,
+        rule_id=name,
+        owners=member.owners,
+        subject=member.history.id,
+        due_at=at,
+        ready_at=at,
+        request=happening,
+    )
 
 
 def _find_seconds_on_call(request: PageRequest, owners: Collection[str], group: Group) -> list[Step]:
@@ -121,7 +123,8 @@ def _find_seconds_on_call(request: PageRequest, owners: Collection[str], group: 
 
 def _find_remaining_steps(request: PageRequest, problems: Collection[Problem]) -> list[Step]:
     """Return the steps after the requested one, of the rules that do not take them because somebody has the alarm."""
-    muted = (problem for problem in problems if problem.timeline.is_failing and problem.verdict.stage == "handled")
+    failing = (problem for problem in problems if problem.timeline.is_failing)
+    muted = (problem for problem in failing if problem.mute and problem.mute.reason in OPERATOR_MARKS.values())
     by_time: dict[float, list[str]] = {}
     for rule in {problem.rule_id: problem.rule.act for problem in muted}.values():
         steps = [*dropwhile(lambda step: not set(step.to) <= set(request.to), rule.steps[1:])][1:]

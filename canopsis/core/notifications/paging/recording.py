@@ -11,7 +11,9 @@ from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import Subject, firing_alerts, rank_priority, subjects_by_team
 from canopsis.core.alarms.change import WITH_CAUSE, Change, speaker
 from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
+from canopsis.core.alarms.kept_acks import find_ack_time
 from canopsis.core.alarms.labels import differ_only_in_severity
+from canopsis.core.alarms.marks import is_ack_removal
 from canopsis.core.alarms.paging_history import (
     NEVER,
     AlertHistory,
@@ -40,9 +42,9 @@ from canopsis.core.notifications.happenings import (
     RESOLVED,
     STATE_WORDS,
     happened,
-    is_ack_removal,
 )
 from canopsis.core.notifications.messages.context import FROM_MESSAGE
+from canopsis.core.notifications.paging.clock_changes import MAX_SKEW, find_last_change, move_to_present
 from canopsis.core.notifications.paging.timelines import fold_old_spans
 from canopsis.core.notifications.recipients.directory import owners_of
 from canopsis.core.notifications.rule import HAS_CRITICAL_TWIN, Mode, Rules
@@ -144,6 +146,8 @@ class Recorder:
         if TEST_TAG in alarm.tags:
             return None
         old = history
+        if history is not None and find_last_change(history) > now + MAX_SKEW:
+            history = move_to_present(history, now)
         if change.kind == "opened":
             history = _continue_history(history, alarm, now)
         assert history is not None  # noqa: S101 - ``catch_up`` gives one for every alarm that is open
@@ -232,7 +236,9 @@ class Recorder:
             mutes = (structs.replace(mutes[0], at=min(mutes[0].at, at - lag)), *mutes[1:])
         for mark in alert.marks:
             scope = _scope_of(alarm, mark.kind, "shared" if mark.is_shared else "own")
-            mutes += (Mute(OPERATOR_MARKS[mark.kind], mark.author, mark.t, mark.until or NEVER, scope),)
+            mutes += (
+                Mute(OPERATOR_MARKS[mark.kind], mark.author, find_ack_time(alarm, mark.t), mark.until or NEVER, scope),
+            )
         return AlertSpan(
             at,
             subjects[0][1]["state"],
@@ -481,9 +487,12 @@ def _record_phase(
         ends = {"ack": alarm.ack_expires, "snooze": alarm.snooze.until if alarm.snooze else None}
         for kind, reason in OPERATOR_MARKS.items():
             if (mark := getattr(alarm, kind)) is not None:
-                mute = Mute(reason, mark.author, mark.t, ends.get(kind) or NEVER, _scope_of(alarm, kind, "own"))
-                same = (other for other in (last.mutes if last else ()) if (other.reason, other.at) == (reason, mark.t))
-                selects_alerts = next((other.selects_alerts for other in same), not _is_on_whole_alarm(event))
+                at = find_ack_time(alarm, mark.t)
+                mute = Mute(reason, mark.author, at, ends.get(kind) or NEVER, _scope_of(alarm, kind, "own"))
+                same = (other for other in (last.mutes if last else ()) if (other.reason, other.at) == (reason, at))
+                selects_alerts = next(
+                    (other.selects_alerts for other in same), at == mark.t and not _is_on_whole_alarm(event)
+                )
                 mutes += (structs.replace(mute, selects_alerts=selects_alerts),)
     cause_id = alarm.cause_id
     phase = Phase(
@@ -500,7 +509,13 @@ def _record_phase(
     )
     if last is not None and structs.replace(last, at=now) == phase:
         return phases
-    return (*phases[1 - MAX_PHASES :], phase)
+    return _drop_oldest_phase((*phases, phase)) if len(phases) >= MAX_PHASES else (*phases, phase)
+
+
+def _drop_oldest_phase(phases: tuple[Phase, ...]) -> tuple[Phase, ...]:
+    """Keep the two that say when the alarm joined and left its latest cause. Its steps count from that cause's page."""
+    is_latest_cause = phases[0].cause and not phases[1].mutes and not any(phase.cause for phase in phases[1:])
+    return (*phases[:2], *phases[3:]) if is_latest_cause else phases[1:]
 
 
 def _is_on_whole_alarm(event: Event | None) -> bool:

@@ -254,7 +254,7 @@ class Pager:
             member = problem.member
             if (
                 not member.is_open
-                and has_ended_in_repair(problem, group)
+                and has_ended_in_repair(problem, decision.escalations[problem].pages, group)
                 and not group.log.entries_about(member.history.id)
             ):
                 result.saved_by_repair.add(member.alarm.id)
@@ -270,7 +270,7 @@ class Pager:
         group = decision.group
         if self._marks.keys().isdisjoint(alarm_ids) or group.has_passed(group.holds.sending_since + MIN_DELIVERY_WAIT):
             return {}
-        waiting = (problem.member for problem in decision.problems if problem.state == "waiting")
+        waiting = (problem.member for problem, outcome in decision.outcomes.items() if outcome.state == "waiting")
         alarms = (alarm for member in waiting if member.phase.is_failing for alarm in member.alarms)
         return {alarm.id: self._marks[alarm.id] for alarm in alarms if alarm.id in self._marks}
 
@@ -361,7 +361,7 @@ class _Decider:
         return alarm.changed_at + RECOVERY_TIME > self._holds.settled_until
 
     def decide(self, group: set[str], entries: Mapping[str, Sequence[LogEntry]], holds: Holds) -> Decision | None:
-        alarms = [self._tracker.alarms[alarm_id] for alarm_id in sorted(group)]
+        alarms = [self._tracker.get_in_present(alarm_id, self._now) for alarm_id in sorted(group)]
         history_ids = entries.keys() & {name for alarm in alarms for name in (alarm.id, alarm.history.id)}
         log = [entry for history_id in history_ids for entry in entries[history_id]]
         run = partial(decide, alarms, log, rules=self._rules, directory=self._directory, holds=holds, now=self._now)

@@ -18,6 +18,9 @@ KEPT_SPANS = 6
 MAX_DELAYED_SPANS = 200
 """The limit while a backlog is replayed. Its problems can only be told apart by the times of their checks."""
 
+MAX_ENDED_PROBLEMS = 10
+"""The sums of this many problems are kept after their end. If the sender is down, they have yet to be reported."""
+
 MAX_PREDECESSORS = 20
 """A new alert is compared with this many earlier ones, to find one that it replaces."""
 
@@ -163,7 +166,12 @@ class Timeline:
     def _add_failing(self, span: AlertSpan, route: Route) -> None:
         if not self.failures or not self.is_failing:
             self.failures.append(Failure(span.at, NEVER, span.lag))
-        if self.spans and self.spans[-1].state and span.occurrence > self.spans[-1].occurrence:
+        if (
+            self.spans
+            and self.spans[-1].routes
+            and self.spans[-1].state
+            and span.occurrence > self.spans[-1].occurrence
+        ):
             self.renewed_at = span.at
         if is_worse(span, than=self.latest):
             self.worsened_at = span.at
@@ -247,21 +255,26 @@ def _is_replaying(spans: Sequence[AlertSpan]) -> bool:
 
 
 def _fold(timelines: Sequence[Timeline], until: float) -> Iterator[FoldedProblem]:
-    for timeline in timelines:
-        if until < timeline.ends_at:
-            yield FoldedProblem(
-                rule=timeline.rule,
-                team=timeline.team,
-                began_at=timeline.began_at,
-                seconds=timeline.count_seconds(until),
-                ends_at=timeline.ends_at,
-                renewed_at=timeline.renewed_at,
-                unmuted_at=max([timeline.unmuted_at, *(min(period.end, until) for period in timeline.mutes)]),
-            )
+    ended = [timeline for timeline in timelines if timeline.ends_at <= until and timeline.owners]
+    running = [timeline for timeline in timelines if until < timeline.ends_at]
+    for timeline in (*ended[-MAX_ENDED_PROBLEMS:], *running):
+        # A mute that began after the problem had stopped failing does not hold back its report.
+        mute_ends = (min(period.end, until) for period in timeline.mutes if period.start < timeline.break_at)
+        yield FoldedProblem(
+            rule=timeline.rule,
+            team=timeline.team,
+            began_at=timeline.began_at,
+            seconds=timeline.count_seconds(until),
+            ends_at=timeline.ends_at,
+            renewed_at=timeline.renewed_at,
+            unmuted_at=max([timeline.unmuted_at, *mute_ends]),
+            state=timeline.worst_state,
+            owners=timeline.owners[-1] if timeline.owners else (),
+        )
 
 
 def _unfold(folded: FoldedProblem, index: int, first: AlertSpan) -> Timeline:
-    return Timeline(
+    timeline = Timeline(
         index,
         folded.rule,
         folded.team,
@@ -270,5 +283,11 @@ def _unfold(folded: FoldedProblem, index: int, first: AlertSpan) -> Timeline:
         renewed_at=folded.renewed_at,
         earlier_seconds=folded.seconds,
         unmuted_at=folded.unmuted_at,
+        worst_state=folded.state,
         ends_at=folded.ends_at,
     )
+    if folded.state and not timeline.is_failing:
+        # No later span may show it, so one stands for all that were folded.
+        timeline.latest = AlertSpan(folded.began_at, folded.state)
+        timeline.spans, timeline.owners = [timeline.latest], [folded.owners]
+    return timeline

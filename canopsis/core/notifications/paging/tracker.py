@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable
 from itertools import chain, islice
 from math import inf
 
+from canopsis.core.notifications.paging.clock_changes import MAX_SKEW, move_to_present
 from canopsis.core.notifications.paging.group import Group, TrackedAlarm
 from canopsis.core.notifications.paging.log import LogEntry
 
@@ -39,6 +40,7 @@ class Tracker:
         self._screened_at = -inf
         self._timers: list[tuple[float, str]] = []
         self._wake_times: dict[str, float] = {}
+        self._moved: dict[str, TrackedAlarm] = {}
 
     def put(self, alarm: TrackedAlarm) -> bool:
         """Remember an alarm, and return whether it is newer than what was known."""
@@ -57,13 +59,26 @@ class Tracker:
             self._by_group_key.setdefault(key, set()).add(alarm.id)
         return True
 
+    def get_in_present(self, alarm_id: str, now: float) -> TrackedAlarm:
+        """Return an alarm to evaluate. If the clock was set back since it changed, its times count from now."""
+        alarm, moved = self.alarms[alarm_id], self._moved.get(alarm_id)
+        if moved is not None and (moved.history.rev, moved.history.rules_hash) == (
+            alarm.history.rev,
+            alarm.history.rules_hash,
+        ):
+            return moved
+        if alarm.changed_at <= now + MAX_SKEW:
+            return alarm
+        moved = self._moved[alarm_id] = TrackedAlarm(alarm.id, alarm.entity_id, move_to_present(alarm.history, now))
+        return moved
+
     def remove(self, alarm_id: str) -> None:
         if (known := self.alarms.pop(alarm_id, None)) is not None:
             self._unlink(known)
             for key in (key for key in known.own_keys if key not in self._by_own_key):
                 for other in self._named.pop(key, ()):
                     self._named[other].discard(key)
-        for queue in (self._urgent, self._to_sweep, self._wake_times):
+        for queue in (self._urgent, self._to_sweep, self._wake_times, self._moved):
             queue.pop(alarm_id, None)
 
     def link(self, entry: LogEntry) -> None:

@@ -84,7 +84,6 @@ class Audience:
         logs: The names of the destinations that only write to the log.
         shadows: The names of the destinations that get the message only as a shadow of somebody on call.
         names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
-        lacks_team: Whether they name only the team of an alarm that has none, so that any person can stand in.
         people: The display names of the contacts that they belong to.
         missing: The reason for each address that resolves to nobody.
         valid_until: When the next shift of one of the rotas begins.
@@ -96,7 +95,6 @@ class Audience:
     logs: set[str] = field(default_factory=set)
     shadows: set[str] = field(default_factory=set)
     names_people: bool = False
-    lacks_team: bool = False
     people: list[str] = field(default_factory=list)
     missing: list[Verdict] = field(default_factory=list)
     valid_until: float = inf
@@ -258,8 +256,6 @@ class Directory:
         if people:
             of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)
             audience.personal, audience.names_people = of_people.destinations.keys() - of_people.shadows, True
-            has_team = any(owner.startswith("team:") for owner in owners)
-            audience.lacks_team = not has_team and all(text.startswith("alarm:team") for text in people)
         self._audiences[key] = now, audience
         return audience
 
@@ -268,18 +264,18 @@ class Directory:
     ) -> list[Sequence[str]]:
         """Return the addresses of last resort, in tiers. A tier is notified only if those before it reach nobody.
 
-        Unless the site names somebody, they are whoever is on call and may see the alarms of these entities, and then
-        the administrators. Without ``entity_ids``, the message can be about any alarm.
+        Unless the site names somebody, each tier is one person: those who are on call and may see the alarms of these
+        entities, and then the administrators. Without ``entity_ids``, the message can be about any alarm.
         """
         tiers = [self.fallback] if self.fallback else []
         if not self.applies_defaults or self.audience(self.fallback, (), now).destinations:
             return tiers
-        for addresses in (self._list_on_call(now, entity_ids, owners), self.defaults.administrators):
-            audience = self.audience(addresses, (), now)
+        for address in (*self._list_on_call(now, entity_ids, owners), *self.defaults.administrators):
+            audience = self.audience([address], (), now)
             # The made-up people of the demo have only the log.
             is_only_logged = bool(audience.logs) and audience.logs.issuperset(audience.responsible)
-            if addresses and not is_only_logged:
-                tiers.append(addresses)
+            if not is_only_logged:
+                tiers.append([address])
         return tiers
 
     def fallback_addresses(
@@ -309,6 +305,21 @@ class Directory:
     @cached_property
     def _rota_addresses(self) -> Sequence[str]:
         return [f"rota:{rota_id}" for rota_id in sorted(self.rotas)]
+
+    def explain_missing(self, verdict: Verdict, owners: Collection[str]) -> str:
+        """Return a sentence that says why an address names nobody."""
+        address = _parse_address(verdict.detail) if ":" in verdict.detail else None
+        if address is None or address.kind != "alarm":
+            return (
+                f"{verdict.text[0].upper()}{verdict.text[1:]}." if verdict.reason != "unknown" else f"{verdict.text}."
+            )
+        role = address.name
+        name = next((owner.partition(":")[2] for owner in owners if owner.startswith(f"{role}:")), "")
+        if not name:
+            return f"The alarm has no {role}."
+        if name in self.teams or name in self.contacts:
+            return f"The {role} {name} has nobody for {verdict.detail}."
+        return f"There is no {'team' if role == 'team' else 'person or team'} {name}."
 
     def destination_name(self, text: str, person: Contact | None) -> str | None:
         """Return the outbox destination of an address of ``person``, or None if it forwards or leads nowhere."""

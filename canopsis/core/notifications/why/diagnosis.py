@@ -17,7 +17,7 @@ from canopsis.core.entities.silence import source_of_alarm
 from canopsis.core.event_types import regroup
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.paging.decision import Decision
-from canopsis.core.notifications.paging.problems import Problem
+from canopsis.core.notifications.paging.escalation import Escalation
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
 from canopsis.core.notifications.rule_matching import match_alarm
 from canopsis.core.safety_check import (
@@ -31,7 +31,7 @@ from canopsis.core.safety_check import (
 )
 
 WAITING_PATIENCE = 660.0
-"""Seconds for a page that may wait for a cause or for grouping. All such waits add up to at most ten minutes."""
+"""Seconds for a page that may wait for a cause or for grouping. That includes the time for its delivery."""
 
 _STEPS_THAT_MAKE_DUE = frozenset(
     {"ackremove", "unsnooze", "uncancel", "assign", "unassign", LEAVE, ACTIVATE, RESUME, regroup.JOIN, regroup.LEAVE}
@@ -40,13 +40,14 @@ _STEPS_THAT_MAKE_DUE = frozenset(
 """The history steps after which a page can be due that was not due before. The counter may hide one of them."""
 
 
-def index_failing_problems(decisions: Iterable[Decision]) -> dict[tuple[str, str | None], list[Problem]]:
-    """Return the problems that fail now, by alarm id and alert id. The alert id None stands for any alert."""
-    by_alert: dict[tuple[str, str | None], list[Problem]] = {}
-    for problem in (problem for decision in decisions for problem in decision.problems):
+def index_failing_problems(decisions: Iterable[Decision]) -> dict[tuple[str, str | None], list[Escalation]]:
+    """Return the escalations of the failing problems, by alarm id and alert id. None stands for any alert."""
+    by_alert: dict[tuple[str, str | None], list[Escalation]] = {}
+    for escalation in (decision.escalations[problem] for decision in decisions for problem in decision.problems):
+        problem = escalation.problem
         for alarm in problem.member.alarms if problem.timeline.is_failing else ():
             for alert_id in (None, alarm.history.alerts[problem.timeline.alert].id):
-                by_alert.setdefault((alarm.id, alert_id), []).append(problem)
+                by_alert.setdefault((alarm.id, alert_id), []).append(escalation)
     return by_alert
 
 
@@ -54,7 +55,7 @@ def diagnose(
     missed: MissedAlarm,
     *,
     rules: Rules,
-    problems: Sequence[Problem],
+    escalations: Sequence[Escalation],
     now: float,
     rules_saved_at: Mapping[str, float] | None = None,
     messages_kept_since: float = -inf,
@@ -64,7 +65,7 @@ def diagnose(
     Args:
         missed: The alarm and its cause.
         rules: All enabled notification rules.
-        problems: The alert's problems that fail now, as ``decide`` sees them.
+        escalations: Those of the alert's problems that fail now, as ``decide`` sees them.
         now: The time of the check.
         rules_saved_at: When each rule was last saved, by id. A rule without an entry is older than the alarm.
         messages_kept_since: Older messages have expired from the outbox.
@@ -80,7 +81,7 @@ def diagnose(
         _diagnose_rule(
             missed,
             rule,
-            problems=[problem for problem in problems if problem.rule_id == rule.id],
+            escalations=[escalation for escalation in escalations if escalation.problem.rule_id == rule.id],
             saved_at=(rules_saved_at or {}).get(rule.id, -inf),
             now=now,
         )
@@ -115,9 +116,10 @@ def _is_worth_reporting(unmatched: Alarm, rules: Iterable[ActiveRule]) -> bool:
 
 
 def _diagnose_rule(
-    missed: MissedAlarm, rule: ActiveRule, *, problems: Sequence[Problem], saved_at: float, now: float
+    missed: MissedAlarm, rule: ActiveRule, *, escalations: Sequence[Escalation], saved_at: float, now: float
 ) -> Diagnosis:
     alarm, cause, rule_id = missed.alarm, missed.cause, rule.id
+    problems = [escalation.problem for escalation in escalations]
 
     period = rule.schedule.next(now)
     if period is None or period.start > now:
@@ -139,24 +141,25 @@ def _diagnose_rule(
     reason: Reason = "stuck"
     if not problems:
         reason = "unseen"
-    elif any(cover.is_current for problem in problems for cover in problem.covers):
+    elif any(sent.is_current for escalation in escalations for sent in escalation.pages):
         reason = "lost"
 
     steps = [*alarm.steps, *(() if cause is None else cause.steps)]
     step_times = (step.t for step in steps if step.type in _STEPS_THAT_MAKE_DUE)
-    due_at = max(lasted_at, ready_at, period.start, saved_at, *step_times, *_list_due_times(problems))
+    due_at = max(lasted_at, ready_at, period.start, saved_at, *step_times, *_list_due_times(escalations))
     may_be_waiting = reason == "stuck" or alarm.cause is not None or len(alarm.alerts) > 1
     return Diagnosis(reason, rule_id, deadline=due_at + (WAITING_PATIENCE if may_be_waiting else DELIVERY_PATIENCE))
 
 
-def _list_due_times(problems: Iterable[Problem]) -> Iterator[float]:
+def _list_due_times(escalations: Iterable[Escalation]) -> Iterator[float]:
     """Yield the times before which no page for these problems can have been delivered, although they were due."""
-    for problem in problems:
+    for escalation in escalations:
+        problem = escalation.problem
         yield problem.timeline.renewed_at
         # The followers of a cause that has recovered get time to report.
-        yield from (stay.end for stay in problem.member.stays[-1:] if stay.end < NEVER)
+        yield from (link.end for link in problem.member.links[-1:] if link.end < NEVER)
         # The first page may have waited for an automatic repair.
-        yield min((cover.page.entry.at for cover in problem.covers if cover.is_current), default=-inf)
+        yield min((sent.at for sent in escalation.pages if sent.is_current), default=-inf)
 
 
 def _reports_last_state_change(missed: MissedAlarm, rule: ActiveRule, saved_at: float) -> bool:

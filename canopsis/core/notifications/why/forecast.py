@@ -8,11 +8,11 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.paging_history import NEVER
+from canopsis.core.notifications.paging.coverage import find_own_claim
 from canopsis.core.notifications.paging.decision import Decision, decide
 from canopsis.core.notifications.paging.group import Holds
 from canopsis.core.notifications.paging.log import NO_DESTINATION, LogEntry
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
-from canopsis.core.notifications.paging.problems import find_own_claim
 from canopsis.core.notifications.rule import DEFAULT_REPEAT
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.why.findings import Finding, verdict_at
@@ -63,7 +63,8 @@ def forecast(decision: Decision, alarm: Alarm, is_visible: Scope = bool) -> list
             # Their delivery changes what is due next, so decide again for the same time.
             log += [_deliver(message.entry) for message in decision.messages]
         elif decision.wake_at < inf and decision.wake_at <= _find_horizon(decision, part, last_sent_at):
-            now, was_paged = decision.wake_at, all(problem.state == "paged" for problem in part.problems)
+            now = decision.wake_at
+            was_paged = all(decision.outcomes[problem].state == "paged" for problem in part.problems)
         else:
             break
     return findings[:shown]
@@ -81,14 +82,11 @@ def concerns(entry: LogEntry, alarm: Alarm, part: AlarmProblems) -> bool:
 
 def list_obstacles(decision: Decision, part: AlarmProblems, is_visible: Scope = bool) -> Iterator[Finding]:
     """Yield why the escalations of an alarm, and of the followers that it pages for, have not reached somebody."""
-    concerned = {*part.problems, *part.of_followers}
-    for escalation in (escalation for escalation in decision.escalations if escalation.obstacles):
-        problem = next((problem for problem in escalation.problems if problem in concerned), None)
-        if problem is None or (problem.cause and not is_visible(problem.cause.alarm.entity_id)):
-            continue
-        through = name_cause(problem) if problem.member is part.member else ""
-        for verdict in escalation.obstacles:
-            yield verdict_at(escalation.rule.rule.id, part.group.now, verdict, through)
+    for problem in (*part.problems, *part.of_followers):
+        if problem.cause is None or is_visible(problem.cause.alarm.entity_id):
+            through = name_cause(problem) if problem.member is part.member else ""
+            for verdict in decision.escalations[problem].obstacles:
+                yield verdict_at(problem.rule.rule.id, part.group.now, verdict, through)
 
 
 def _deliver(entry: LogEntry) -> LogEntry:
@@ -98,20 +96,19 @@ def _deliver(entry: LogEntry) -> LogEntry:
 def _find_horizon(decision: Decision, part: AlarmProblems, last_sent_at: float) -> float:
     """Return the time after which only handovers can follow."""
     problems = {*part.problems, *part.of_followers}
-    if any(problem.state == "not_notified" for problem in problems):
+    if any(decision.outcomes[problem].state == "not_notified" for problem in problems):
         return inf
     # The default interval also leaves time for summaries, reports and a person's further channels.
     times = [last_sent_at + max([DEFAULT_REPEAT, *(problem.rule.act.repeat or 0.0 for problem in problems)])]
-    times += [problem.verdict.until or 0.0 for problem in problems]
+    times += [decision.outcomes[problem].verdict.until or 0.0 for problem in problems]
     times += [problem.mute.until for problem in problems if problem.mute and problem.mute.until < NEVER]
-    running = (escalation for escalation in decision.escalations if not problems.isdisjoint(escalation.problems))
-    return max([*times, *(escalation.next_step_at or 0.0 for escalation in running)])
+    return max([*times, *(decision.escalations[problem].next_step_at or 0.0 for problem in problems)])
 
 
 def _describe_messages(messages: Iterable[OutgoingMessage], part: AlarmProblems) -> Iterator[Finding]:
     """Yield one finding for the messages that differ only in their receiver, and one for each rule that shares one."""
     now, own_rules = part.group.now, {problem.rule_id: problem.rule.id for problem in part.problems}
-    causes = {stay.cause.history.id for stay in part.member.stays}
+    causes = {link.cause.history.id for link in part.member.links}
     alike: dict[tuple[str, tuple[str, ...], str], list[OutgoingMessage]] = {}
     for message in messages:
         entry = message.entry

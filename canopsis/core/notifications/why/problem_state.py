@@ -8,14 +8,16 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.alerts import firing_alerts
-from canopsis.core.alarms.paging_history import NEVER, AlertHistory, Mute, PagingHistory
+from canopsis.core.alarms.paging_history import AlertHistory, Mute, PagingHistory
+from canopsis.core.notifications.paging.coverage import ProblemPage
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.group import Group, Member, TrackedAlarm
 from canopsis.core.notifications.paging.log import NO_DESTINATION, OWN_NOTIFIER, LogEntry, Page
+from canopsis.core.notifications.paging.outcomes import Outcome, explain_mute
 from canopsis.core.notifications.paging.problems import Problem
-from canopsis.core.notifications.paging.waits import MAX_WAIT
 from canopsis.core.notifications.recipients.directory import Audience
 from canopsis.core.notifications.recipients.receiver import PAGER_NOTIFIERS
+from canopsis.core.notifications.rule import MAX_WAIT
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.why.findings import describe
 from canopsis.core.notifications.why.state_names import StateName
@@ -78,10 +80,17 @@ class AlarmProblems:
         of_followers: The problems whose pages are about this alarm, because it is their cause.
     """
 
-    group: Group
+    decision: Decision
     member: Member
     problems: list[Problem] = field(default_factory=list)
     of_followers: list[Problem] = field(default_factory=list)
+
+    @property
+    def group(self) -> Group:
+        return self.decision.group
+
+    def list_own_pages(self, problem: Problem) -> list[Page]:
+        return filter_own_pages(problem, self.decision.escalations[problem].pages, self.group)
 
     def find_state(self) -> ProblemState | None:
         """Return the state of the alert that is worst off, or None if the alarm is OK or resolved."""
@@ -127,10 +136,10 @@ class AlarmProblems:
         return [problem for problem in failing if problem.timeline.alert == alert or problem.request]
 
     def _list_paged(self, alert: int) -> Iterator[str]:
-        for cover in (cover for problem in self._list_failing(alert) for cover in problem.covers):
-            entry = cover.page.entry
-            if cover.is_counting and cover.page.is_delivered and entry.destination != OWN_NOTIFIER:
-                yield self._name_recipient(entry)
+        for problem in self._list_failing(alert):
+            for sent in self.decision.escalations[problem].pages:
+                if sent.counts and sent.page.is_delivered and sent.destination != OWN_NOTIFIER:
+                    yield self._name_recipient(sent.page.entry)
 
     def _list_paged_earlier(self, entity_id: str, alert: AlertHistory) -> Iterator[str]:
         """Read the log itself, because a decision has no problem for an alert that ended some time ago."""
@@ -153,9 +162,10 @@ class AlarmProblems:
         if mutes := self.member.history.alerts[alert].spans[-1].mutes:
             return _build_muted(mutes[0])
         # A cause that no rule matches is still named by the pages for its followers.
-        paged = [problem for problem in self.of_followers if problem.state == "paged"]
+        outcomes = self.decision.outcomes
+        paged = [problem for problem in self.of_followers if outcomes[problem].state == "paged"]
         if paged and not any(problem.rule.rule.to for problem in self.problems):
-            return self._choose_rule([(problem, _build_paged(problem)) for problem in paged])
+            return self._choose_rule([(problem, _build_paged(problem, outcomes[problem])) for problem in paged])
         return states[0][1] if states else _build_state("not_notified", Verdict("no_paging_rule"))
 
     def _choose_rule(self, states: Sequence[tuple[Problem, ProblemState]]) -> ProblemState:
@@ -178,20 +188,21 @@ class AlarmProblems:
 
     def _convert(self, problem: Problem) -> ProblemState | None:
         """Return a problem's state in the form that the API shows. None if its rule has nothing to do with it."""
-        rule, name, verdict = problem.rule.rule, problem.state, problem.verdict
-        if rule.is_feed and not problem.reached and not (name == "not_notified" and problem.covers):
+        escalations, outcome = self.decision.escalations, self.decision.outcomes[problem]
+        rule, name, verdict = problem.rule.rule, outcome.state, outcome.verdict
+        if rule.is_feed and not outcome.reached and name != "not_notified":
             state = _build_state("not_notified", Verdict("feed"))
         elif problem.mute is not None and name in ("muted", "paged"):
             state = _build_muted(problem.mute)
-        elif rule.notifier and not problem.has_begun:
+        elif rule.notifier and not escalations[problem].has_begun:
             return None  # It sends at once or never.
         elif name == "paged":
-            state = _build_paged(problem)
-        elif verdict.reason == "delivering" and not list_own_pages(problem, self.group):
+            state = _build_paged(problem, outcome)
+        elif verdict.reason == "delivering" and not self.list_own_pages(problem):
             # The page is owed, and is not in the outbox. If that lasts, the sender is not running.
             is_overdue = self.group.now > problem.ready_at + MAX_WAIT
             state = _build_state("not_notified" if is_overdue else name, Verdict("unseen"))
-        elif verdict.reason == "young" and any(other.has_begun for other in self._list_siblings(problem)):
+        elif verdict.reason == "young" and any(escalations[other].has_begun for other in self._list_siblings(problem)):
             state = _build_state(name, Verdict("joined", until=verdict.until))
         else:
             state = _build_state(name, verdict)
@@ -205,9 +216,8 @@ class AlarmProblems:
 
 
 def split_by_member(decision: Decision) -> dict[Member, AlarmProblems]:
-    parts = {member: AlarmProblems(decision.group, member) for member in decision.group.members}
-    by_hand = (escalation.problems[0] for escalation in decision.escalations if escalation.request)
-    for problem in (*decision.problems, *by_hand):
+    parts = {member: AlarmProblems(decision, member) for member in decision.group.members}
+    for problem in decision.escalations:
         parts[problem.member].problems.append(problem)
         if problem.cause is not None:
             parts[problem.cause].of_followers.append(problem)
@@ -220,16 +230,14 @@ def select_alarm(decision: Decision, alarm: Alarm) -> AlarmProblems:
         if any(tracked.id == alarm.id for tracked in member.alarms):
             return part
     history = alarm.paging or PagingHistory(id=alarm.id)
-    return AlarmProblems(decision.group, Member([TrackedAlarm(alarm.id, alarm.entity_id, history)]))
+    return AlarmProblems(decision, Member([TrackedAlarm(alarm.id, alarm.entity_id, history)]))
 
 
-def list_own_pages(problem: Problem, group: Group) -> list[Page]:
+def filter_own_pages(problem: Problem, pages: Iterable[ProblemPage], group: Group) -> list[Page]:
     """Return the pages that a problem's escalation sent, and those that spared one of its recipients another."""
     recipients = _resolve_all_steps(problem, group).destinations
     return [
-        cover.page
-        for cover in problem.covers
-        if cover.claim or cover.is_counting or (cover.is_current and cover.page.entry.destination in recipients)
+        sent.page for sent in pages if sent.claim or sent.counts or (sent.is_current and sent.destination in recipients)
     ]
 
 
@@ -238,13 +246,9 @@ def name_cause(problem: Problem, mute: Mute | None = None) -> str:
     is_own_mute = (
         mute is not None and mute.scope != "with_cause" and any(mute in span.mutes for span in problem.timeline.spans)
     )
-    if problem.stay is None or problem.rule.rule.notifier or is_own_mute:
+    if problem.link is None or problem.rule.rule.notifier or is_own_mute:
         return ""
-    return entity_label(problem.stay.cause.alarm.entity_id)
-
-
-def explain_mute(mute: Mute) -> Verdict:
-    return Verdict(mute.reason, mute.window or mute.author, None if mute.until == NEVER else mute.until)
+    return entity_label(problem.link.cause.alarm.entity_id)
 
 
 def withhold(state: ProblemState, through: str) -> ProblemState:
@@ -270,9 +274,9 @@ def _build_muted(mute: Mute) -> ProblemState:
     return _build_state("muted", explain_mute(mute), by=mute.author)
 
 
-def _build_paged(problem: Problem) -> ProblemState:
-    reached = tuple(dict.fromkeys(destination.label for destination in problem.reached))
-    return structs.replace(_build_state("paged", problem.verdict), reached=reached, rule=problem.rule.rule.id)
+def _build_paged(problem: Problem, outcome: Outcome) -> ProblemState:
+    reached = tuple(dict.fromkeys(destination.label for destination in outcome.reached))
+    return structs.replace(_build_state("paged", outcome.verdict), reached=reached, rule=problem.rule.rule.id)
 
 
 def _with_all_reached(paged: ProblemState, states: Iterable[ProblemState]) -> ProblemState:

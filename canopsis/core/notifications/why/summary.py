@@ -10,10 +10,12 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.paging_history import NEVER
 from canopsis.core.decoding import envelope
 from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.paging.coverage import find_own_claim, list_pages
 from canopsis.core.notifications.paging.decision import Decision
 from canopsis.core.notifications.paging.holds import explain_silence
 from canopsis.core.notifications.paging.ladders import match_channels
-from canopsis.core.notifications.paging.problems import Problem, find_own_claim, find_problems
+from canopsis.core.notifications.paging.outcomes import explain_mute
+from canopsis.core.notifications.paging.problems import Problem, find_problems
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.why.explanation import Delivery, EventTrail
@@ -21,8 +23,7 @@ from canopsis.core.notifications.why.findings import Finding, verdict_at
 from canopsis.core.notifications.why.forecast import Scope, concerns, forecast, list_obstacles
 from canopsis.core.notifications.why.problem_state import (
     AlarmProblems,
-    explain_mute,
-    list_own_pages,
+    filter_own_pages,
     name_cause,
     select_alarm,
 )
@@ -52,13 +53,13 @@ def list_holds(part: AlarmProblems) -> Iterator[Finding]:
     for problem in part.problems:
         if not problem.rule.rule.to or not problem.timeline.is_failing:
             continue
-        rule = problem.rule.id
-        if problem.cause is not None and problem.verdict.reason != "left_to_cause":
+        rule, outcome = problem.rule.id, part.decision.outcomes[problem]
+        if problem.cause is not None and outcome.verdict.reason != "left_to_cause":
             yield verdict_at(rule, now, Verdict("folded", name_cause(problem)))
         if problem.mute is not None:
             yield verdict_at(rule, now, explain_mute(problem.mute), name_cause(problem, problem.mute))
-        elif problem.state in ("waiting", "muted") and problem.verdict.reason != "delivering":
-            yield verdict_at(rule, now, problem.verdict)
+        elif outcome.state in ("waiting", "muted") and outcome.verdict.reason != "delivering":
+            yield verdict_at(rule, now, outcome.verdict)
 
 
 def list_past_problems(part: AlarmProblems) -> list[Problem]:
@@ -68,7 +69,7 @@ def list_past_problems(part: AlarmProblems) -> list[Problem]:
 
 
 def find_covering_ids(part: AlarmProblems) -> set[str]:
-    pages = (page for problem in part.problems for page in list_own_pages(problem, part.group))
+    pages = (page for problem in part.problems for page in part.list_own_pages(problem))
     return {copy.id for page in pages for copy in page.copies}
 
 
@@ -76,7 +77,7 @@ def label_message(message: Delivery, entity_id: str, alarm: Alarm, part: AlarmPr
     """Add to a message about another alarm how that one is related to this. ``entity_id`` is that of the other."""
     if entity_id == alarm.entity_id:
         return message  # An earlier alarm of the same problem.
-    if all(stay.cause.alarm.entity_id != entity_id for stay in part.member.stays):
+    if all(link.cause.alarm.entity_id != entity_id for link in part.member.links):
         return structs.replace(message, similar=entity_label(entity_id))
     is_earlier = message.created < alarm.created and message.notification_id not in find_covering_ids(part)
     return structs.replace(message, through=entity_label(entity_id), earlier=is_earlier)
@@ -156,7 +157,7 @@ class NotificationSummary:
         return list(dict.fromkeys(finding for problem in self._past_problems for finding in self._replay(problem)))
 
     def _without_hidden(self, findings: Sequence[Finding]) -> list[Finding]:
-        causes = (stay.cause.alarm.entity_id for stay in self._part.member.stays)
+        causes = (link.cause.alarm.entity_id for link in self._part.member.links)
         hidden = {entity_label(entity_id) for entity_id in causes if not self.is_visible(entity_id)}
         return [finding for finding in findings if finding.through not in hidden]
 
@@ -171,18 +172,19 @@ class NotificationSummary:
             hours = rule.schedule.next(began_at)
             if hours is None or began_at < hours.start:
                 yield verdict_at(rule.id, began_at, Verdict("off_hours", until=hours.start if hours else None))
-        if problem.stay is not None:
-            yield verdict_at(rule.id, max(began_at, problem.stay.start), Verdict("folded", name_cause(problem)))
+        if problem.link is not None:
+            yield verdict_at(rule.id, max(began_at, problem.link.start), Verdict("folded", name_cause(problem)))
         for start, _, mute in problem.mutes:
             yield verdict_at(rule.id, max(began_at, start), explain_mute(mute), name_cause(problem, mute))
 
-        claims = (find_own_claim(problem, cover.page.entry.claims, group) for cover in problem.covers)
+        pages = list_pages(problem, group)
+        claims = (find_own_claim(problem, sent.page.entry.claims, group) for sent in pages)
         step_times = sorted((claim.step_at, claim.step) for claim in claims if claim)
         for number, step in enumerate(rule.act.steps):
             if (at := next((at for at, reached in step_times if reached >= number), None)) is not None:
                 missing = group.directory.audience(step.to, problem.owners, at).missing
                 yield from (verdict_at(rule.id, at, verdict, name_cause(problem)) for verdict in missing)
-        for entry in (page.entry for page in list_own_pages(problem, group) if page.entry.channel):
+        for entry in (page.entry for page in filter_own_pages(problem, pages, group) if page.entry.channel):
             person = group.directory.contacts.get(entry.contact)
             if person is not None and not match_channels(person, entry.group_state, group, at=entry.at):
                 yield verdict_at(
@@ -229,7 +231,8 @@ class NotificationSummary:
 
     def _explain_end(self, problem: Problem, *, was_sent: bool) -> list[Finding]:
         if problem.timeline.is_failing:
-            pages = [] if was_sent else list_own_pages(problem, self.decision.group)
+            group = self.decision.group
+            pages = [] if was_sent else filter_own_pages(problem, list_pages(problem, group), group)
             receivers = dict.fromkeys(page.entry.receiver for page in pages if page.entry.destination)
             return [verdict_at(problem.rule_id, self._now, Verdict("twice", name)) for name in receivers]
         *earlier, end = self._replay(problem)

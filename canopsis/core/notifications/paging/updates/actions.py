@@ -13,7 +13,7 @@ from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.core.notifications.paging.log import Claim, LogEntry
-from canopsis.core.notifications.paging.manual_pages import claim_name, list_requests
+from canopsis.core.notifications.paging.manual_pages import claim_name
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.problems import filter_owners
 from canopsis.core.notifications.paging.updates.sending import send_update, subscribe
@@ -133,7 +133,7 @@ def deliver_late_notes(updater: Updater, entries: Sequence[LogEntry]) -> Iterato
     """Deliver the note of a page by hand whose alarm had recovered before the page could be sent."""
     directory, now = updater.directory, updater.group.now
     claimed = {claim.rule for entry in (*entries, *updater.pages) for claim in entry.claims}
-    for happening, request in list_requests(updater.member):
+    for happening, request in updater.member.list_requests():
         if claim_name(happening) in claimed or not updater.group.holds.settled_until < happening.at <= now:
             continue
         audience = directory.audience(request.to, happening.owners, now)

@@ -20,7 +20,7 @@ from canopsis.core.notifications.paging.updates.updater import Updater
 
 def find_updates(updater: Updater) -> Iterator[OutgoingMessage]:
     entries = updater.group.log.entries_about(updater.history.id)
-    subscribers = find_subscribers(updater, entries)
+    subscribers = find_subscribers(updater)
     for happening in updater.history.happenings:
         for subscriber in subscribers:
             if happening.rev > subscriber.last.rev:

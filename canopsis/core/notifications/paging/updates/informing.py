@@ -4,6 +4,8 @@ from collections.abc import Iterator
 
 from canopsis.core.notifications.happenings import INFORMED
 from canopsis.core.notifications.messages.context import MessageContext
+from canopsis.core.notifications.paging.ladders import list_quiet_channels
+from canopsis.core.notifications.paging.outcomes import LEFT_TO_CAUSE
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm
 from canopsis.core.notifications.paging.updates.sending import build_entry
 from canopsis.core.notifications.paging.updates.subscribers import find_teams_of_followers
@@ -16,7 +18,7 @@ def inform_teams_of_followers(updater: Updater) -> Iterator[OutgoingMessage]:
     spared = [
         problem
         for problem in updater.problems
-        if problem.state == "muted" and problem.verdict.reason == "left_to_cause"
+        if updater.outcomes[problem] == LEFT_TO_CAUSE
         if problem.cause is updater.member and problem.member.phase.informs_team
     ]
     if not spared or not updater.member.state:
@@ -32,13 +34,6 @@ def inform_teams_of_followers(updater: Updater) -> Iterator[OutgoingMessage]:
         related = [RelatedAlarm(follower.alarms, follower.state) for follower in followers]
         message = OutgoingMessage(entry, context, related=related)
         if is_ladder(name):
-            yield from message.copy_to(_list_quiet_channels(updater, destination.contact)[:1])
+            yield from message.copy_to(list_quiet_channels(destination.contact, updater.group)[:1])
         elif updater.directory.is_quiet(name):
             yield message
-
-
-def _list_quiet_channels(updater: Updater, contact_id: str) -> list[str]:
-    directory, person = updater.directory, updater.directory.contacts[contact_id]
-    addresses = (*(channel.to for channel in person.channels), *person.to)
-    names = (directory.destination_name(address, person) for address in addresses)
-    return [name for name in names if name is not None and directory.is_quiet(name)]

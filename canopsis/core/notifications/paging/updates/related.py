@@ -59,4 +59,4 @@ def _has_ended(updater: Updater, other: Member, subscriber: Subscriber) -> bool:
 
 def _has_outlasted(updater: Updater, other: Member) -> bool:
     """Whether an alarm was a follower and still fails, even if it pages nobody or has another cause by now."""
-    return other.phase.is_failing and any(stay.cause is updater.member for stay in other.stays)
+    return other.phase.is_failing and any(link.cause is updater.member for link in other.links)

@@ -8,7 +8,6 @@ from canopsis.core.alarms.muting import OPENED
 from canopsis.core.alarms.paging_history import AlertHistory
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.messages.context import MessageContext, PastProblem
-from canopsis.core.notifications.paging.escalation import SUMMARY_INTERVAL
 from canopsis.core.notifications.paging.log import NO_DESTINATION
 from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.updates.related import list_related, stands_for_failing_alarm
@@ -100,15 +99,15 @@ def _find_resolving_rule(updater: Updater, subscriber: Subscriber) -> CompiledRu
 
 
 def _shares_resolution(updater: Updater, subscriber: Subscriber) -> bool:
-    """Whether a later page about a similar alarm has named this one, so that one resolution can follow for both."""
-    name = subscriber.destination.name
-    if _tracks_each_alarm(updater, subscriber):
+    """Whether a later page was about a similar alarm, so that one resolution can follow for both."""
+    if not updater.similar_keys or _tracks_each_alarm(updater, subscriber):
         return False
-    pages = updater.group.log.pages_mentioning(updater.member.alarm.entity_id)
-    last = next((page for page in reversed(pages) if page.entry.destination == name), None)
-    if last is None or not last.is_delivered or last.entry.kind != "page" or last.entry.history == updater.history.id:
-        return False
-    return last.entry.subject in updater.similar_keys
+    pages = (page for page in reversed(updater.group.log.pages_to(subscriber.destination.name)) if page.is_delivered)
+    own_id = updater.history.id
+    for entry in (page.entry for page in pages if page.entry.kind == "page"):
+        if entry.history == own_id or entry.subject in updater.similar_keys:
+            return entry.history != own_id
+    return False
 
 
 def _is_end_postponed(updater: Updater, subscriber: Subscriber) -> bool:
@@ -119,28 +118,37 @@ def _is_end_postponed(updater: Updater, subscriber: Subscriber) -> bool:
     if not group.has_passed(max((timeline.ends_at for timeline in recurring), default=0.0)):
         return True
     followers = (problem for problem in updater.problems if problem.member is not member)
-    if any(problem.timeline.is_failing and problem.stay for problem in followers):
+    if any(problem.timeline.is_failing and problem.link for problem in followers):
         return True
     if stands_for_failing_alarm(updater, member, subscriber):
         return True
-    return not group.has_passed(_find_next_summary_time(updater, subscriber)) or _awaits_summary(updater, subscriber)
+    return not group.has_passed(_find_next_summary_time(updater, subscriber)) or _has_failing_similar(
+        updater, subscriber
+    )
 
 
-def _awaits_summary(updater: Updater, subscriber: Subscriber) -> bool:
-    """Whether a similar alert fires that the destination has yet to learn of. Its group is not resolved then."""
+def _has_failing_similar(updater: Updater, subscriber: Subscriber) -> bool:
+    """Whether a similar alert of the destination fires. One that a pager or a program knows of has its own end.
+
+    One in a maintenance window does not count, because that can last for days.
+    """
     group, name = updater.group, subscriber.destination.name
     for other in group.members if updater.similar_keys else ():
-        if other is updater.member or not other.state or updater.similar_keys.isdisjoint(other.alarm.group_keys):
+        is_in_window = any(mute.reason == "maintenance" for mute in other.phase.mutes)
+        if (
+            other is updater.member
+            or not other.state
+            or is_in_window
+            or updater.similar_keys.isdisjoint(other.alarm.group_keys)
+        ):
             continue
-        pages = (page.entry for page in group.log.pages_mentioning(other.alarm.entity_id))
-        named_at = max((entry.at for entry in pages if entry.destination == name), default=0.0)
-        for timeline in other.alarm.timelines:
-            is_new = timeline.is_failing and named_at < timeline.began_at
-            if is_new and is_responsible(updater, subscriber, timeline):
-                # One that is muted gets no summary.
-                due_at = timeline.find_due_time(group.rules[timeline.rule].act.after)
-                if not group.has_passed(due_at + SUMMARY_INTERVAL):
-                    return True
+        pages = group.log.pages_mentioning(other.alarm.entity_id) if _tracks_each_alarm(updater, subscriber) else ()
+        named_at = max((page.entry.at for page in pages if page.entry.destination == name), default=0.0)
+        failing = (
+            timeline for timeline in other.alarm.timelines if timeline.is_failing and named_at < timeline.began_at
+        )
+        if any(is_responsible(updater, subscriber, timeline) for timeline in failing):
+            return True
     return False
 
 
@@ -152,4 +160,5 @@ def _find_next_summary_time(updater: Updater, subscriber: Subscriber) -> float:
     if not updater.similar_keys or was_ended_by_hand or uses_any(thread, updater.directory.tracking):
         return 0.0
     pages = (entry for entry in thread if entry.kind == "page" and entry.result == "delivered")
-    return max((entry.at + SUMMARY_INTERVAL for entry in pages), default=0.0)
+    interval = min(rule.group_interval for rule in list_rules(updater, subscriber))
+    return max((entry.at + interval for entry in pages), default=0.0)

@@ -13,6 +13,7 @@ from canopsis.core.notifications.paging.outgoing import OutgoingMessage
 from canopsis.core.notifications.paging.updates.related import list_related
 from canopsis.core.notifications.paging.updates.subscribers import (
     Subscriber,
+    should_not_ring,
 )
 from canopsis.core.notifications.paging.updates.updater import Updater
 from canopsis.core.notifications.recipients.directory import Destination, is_ladder
@@ -81,7 +82,23 @@ def send_update(
         entry.subject = subjects[-1] if subjects else ""
     if kind != "update" or not entry.state:
         message.related = list_related(updater, subscriber)
-    if not is_ladder(destination.name):
-        yield message
-    else:
-        yield from message.copy_to(ladders.choose_update_channels(entry, thread, updater.group))
+    channels = ladders.choose_update_channels(entry, thread, updater.group) if is_ladder(destination.name) else [""]
+    if should_not_ring(updater, subscriber):
+        channels = _without_ringing(channels, entry, updater)
+    yield from message.copy_to(channels)
+
+
+def _without_ringing(channels: list[str], entry: LogEntry, updater: Updater) -> list[str]:
+    """Replace a person's phone with their mail or chat. Without either, only the resolution still goes to the phone.
+
+    The empty channel stands for a destination without a ladder. The person's other addresses then get their own copy.
+    """
+    directory = updater.directory
+    # A pager goes on ringing until it learns of the end.
+    must_get_all = {*directory.tracking, *directory.repeating}
+    receivers = {channel: channel or entry.destination for channel in channels}
+    kept = [channel for channel, name in receivers.items() if name in must_get_all or directory.is_quiet(name)]
+    quiet = ladders.list_quiet_channels(entry.contact, updater.group)
+    if kept or not quiet:
+        return kept or (channels if entry.kind != "update" else [])
+    return quiet[:1] if is_ladder(entry.destination) else []

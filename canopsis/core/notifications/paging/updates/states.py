@@ -27,7 +27,7 @@ def report_state(updater: Updater, subscriber: Subscriber) -> Iterator[OutgoingM
     is_quiet = member.phase.is_flapping or not reasons <= {"acknowledged", "cancelled"}
     if state == last_state or is_quiet or subscriber.destination.name in updater.paged:
         return
-    is_follower = any(problem.stay for problem in updater.problems if problem.member is member)
+    is_follower = any(problem.link for problem in updater.problems if problem.member is member)
     if is_follower and WEIGHTS[state] > WEIGHTS[last_state]:
         return  # If that is news, a page about its cause says so.
     if "acknowledged" in reasons and 0 < WEIGHTS[state] < WEIGHTS[last_state]:
@@ -57,10 +57,11 @@ def _concerns_state(updater: Updater, rule: CompiledRule, subscriber: Subscriber
         return rule_id == BY_HAND or any(rule_id in route.rules for route in routes)
     if rule_id == BY_HAND:
         return True
-    own = [problem for problem in updater.problems if problem.member is member and problem.rule_id == rule_id]
-    known = [problem for problem in own if any(cover.page.entry.destination == name for cover in problem.covers)]
+    own = (each for each in updater.escalations if (each.problem.member, each.problem.rule_id) == (member, rule_id))
+    pages = {escalation.problem: [sent for sent in escalation.pages if sent.destination == name] for escalation in own}
+    known = [problem for problem in pages if pages[problem]]
     for problem in (problem for problem in known if problem.timeline.is_failing):
-        is_current = any(cover.is_current and cover.page.entry.destination == name for cover in problem.covers)
+        is_current = any(sent.is_current for sent in pages[problem])
         if problem.alert_state == member.state and (is_current or problem.mute is not None):
             return True
     # What the recipient was paged for is over, and something milder is left.

@@ -1,10 +1,8 @@
-"""Finds who gets an alarm's updates: its earlier recipients, and whoever has taken over from them."""
+"""Finds who gets an alarm's updates: whoever was sent a message about it."""
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from canopsis.core.alarms.paging_history import NEVER
-from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.paging.log import Claim, LogEntry
 from canopsis.core.notifications.paging.problems import Problem, filter_owners
 from canopsis.core.notifications.paging.timelines import Timeline
@@ -19,7 +17,7 @@ class Subscriber:
 
     Attributes:
         thread: What it was sent about the alarm.
-        last: The last of that or, if it has only just come on call, the last message to anybody.
+        last: The last of that.
         claims: The escalations that it is part of.
     """
 
@@ -30,76 +28,28 @@ class Subscriber:
     people: Sequence[str] = ()
 
 
-def find_subscribers(updater: Updater, entries: Sequence[LogEntry]) -> list[Subscriber]:
-    """Return the earlier recipients. Whoever is on call now replaces those who have gone off call."""
-    threads = updater.group.log.threads_about(updater.history.id)
-    if not threads:
-        return []
-    directory, subscribers = updater.directory, {}
-    ends = [entry for entry in entries if RESOLVED in entry.happened and entry.occasion != "alerts_ended"]
-    closed_at = updater.history.closed_at or NEVER
-    resolved_at = max((entry.at for entry in ends if entry.at < closed_at), default=0.0)
-    recent_claims = [claim for entry in entries if entry.at > resolved_at for claim in entry.claims]
-    on_call = _find_on_call(updater, recent_claims, at=updater.group.now)
-    final_times = [entry.at for entry in ends if entry.at >= closed_at]
-    if was_resolved := bool(final_times):
-        # A person who comes on call after the resolution was sent does not get it, even if they were paged earlier.
-        on_call_then = _find_on_call(updater, recent_claims, at=min(final_times))
-        on_call = {name: recipient for name, recipient in on_call.items() if name in on_call_then}
-    for name, thread in threads:
-        last, claims = thread[-1], _newest_claims(thread)
-        has_known_rule = any(claim.rule in updater.group.rules for claim in claims)
-        is_off_call = last.via_rota and has_known_rule and name not in on_call
-        if thread[0].occasion == "informed" and not claims:
-            is_on_call = not was_resolved and name in find_teams_of_followers(updater, updater.problems)
-            is_off_call = last.via_rota and not is_on_call
-        has_left = is_off_call or last.contact in directory.inactive
-        without_rule = tuple(claim for claim in claims if claim.rule not in updater.group.rules)
-        claims = (*(on_call[name][1].values() if name in on_call else ()), *without_rule) or last.claims or claims
-        if not has_left or uses_any(thread, directory.tracking):
+def find_subscribers(updater: Updater) -> list[Subscriber]:
+    directory, subscribers = updater.directory, []
+    for name, thread in updater.group.log.threads_about(updater.history.id):
+        last = thread[-1]
+        if last.contact not in directory.inactive or uses_any(thread, directory.tracking):
             destination = Destination(name, name, last.contact, last.via_rota)
-            subscribers[name] = Subscriber(destination, thread, last, claims)
-    last_entries = {(claim.rule, claim.owners): entry for entry in entries for claim in entry.claims}
-    finished = {escalation for escalation, entry in last_entries.items() if entry.occasion == "alerts_ended"}
-    last_sent = {entry.shared_with or entry.destination: entry for entry in entries}
-    told_of_end = {name for name, entry in last_sent.items() if entry.occasion == "alerts_ended" or entry.shared_with}
-    for name, (destination, by_rule) in on_call.items():
-        # An update would open an incident in a pager that has not been paged.
-        is_informed = was_resolved or name in updater.paged or name in told_of_end
-        running = (claim for claim in by_rule.values() if (claim.rule, claim.owners) not in finished)
-        is_concerned = destination.via_rota and any(_is_own(updater, claim) for claim in running)
-        if is_concerned and name not in directory.tracking and not is_informed:
-            subscribers.setdefault(name, Subscriber(destination, (), entries[-1], tuple(by_rule.values())))
-    return list(subscribers.values())
+            subscribers.append(Subscriber(destination, thread, last, _newest_claims(thread)))
+    return subscribers
 
 
-def _is_own(updater: Updater, claim: Claim) -> bool:
-    """Whether a claim was for this alarm or a follower. A page about it can also be for a similar alert's team."""
-    if not updater.similar_keys:
-        return True
-    return any((problem.rule_id, problem.owners) == (claim.rule, claim.owners) for problem in updater.problems)
-
-
-def _find_on_call(
-    updater: Updater, claims: Iterable[Claim], *, at: float
-) -> dict[str, tuple[Destination, dict[str, Claim]]]:
-    """Return who receives the pages of these escalations at the time ``at``.
-
-    Each destination's name maps to the destination, and to its escalations' claims by rule id.
-    """
-    on_call: dict[str, tuple[Destination, dict[str, Claim]]] = {}
-    for claim in {(claim.rule, claim.owners, claim.step): claim for claim in claims}.values():
-        if rule := updater.group.rules.get(claim.rule):
-            addresses = [address for step in rule.act.steps[: claim.step + 1] for address in step.to]
-            for name, destination in updater.directory.audience(addresses, claim.owners, at).destinations.items():
-                on_call.setdefault(name, (destination, {}))[1][claim.rule] = claim
-    for _, thread in updater.group.log.threads_about(updater.history.id):
-        if thread[0].occasion == "fallback" and thread[0].via_rota and thread[0].claims:
-            entity_id, owners = updater.member.alarm.entity_id, thread[0].claims[0].owners
-            fallback = updater.directory.audience(updater.directory.fallback_addresses(at, [entity_id], owners), (), at)
-            for name, destination in fallback.destinations.items():
-                on_call.setdefault(name, (destination, {claim.rule: claim for claim in thread[0].claims}))
-    return on_call
+def should_not_ring(updater: Updater, subscriber: Subscriber) -> bool:
+    """Whether somebody was only escalated to, or has gone off call. An update is then no reason to wake them."""
+    pages = [entry for entry in subscriber.thread if entry.kind == "page"]
+    if not pages or not subscriber.destination.contact:
+        return False
+    rules = ((updater.group.rules.get(claim.rule), claim.owners) for claim in subscriber.claims)
+    first_steps = [
+        updater.directory.audience(rule.rule.to, owners, updater.group.now) for rule, owners in rules if rule
+    ]
+    if not first_steps or any(subscriber.destination.name in audience.destinations for audience in first_steps):
+        return False
+    return pages[0].occasion == "escalation" or (pages[0].via_rota and pages[0].occasion != "fallback")
 
 
 def list_rules(updater: Updater, subscriber: Subscriber) -> list[CompiledRule]:

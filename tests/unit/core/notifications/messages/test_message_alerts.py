@@ -71,10 +71,10 @@ def test_a_summary_of_past_problems_names_or_counts_their_alerts():
     )
 
 
-def test_an_alert_that_ended_before_its_page_is_named_as_ended():
+def test_the_report_of_an_ended_alert_names_it_beside_those_that_fire():
     disk = critical_alert("disk")
-    message = page_for(disk, occasion="new_alerts", alerts=(disk.id,), new_alerts=1, ended_alerts=("lag fails",))
-    assert message.subject == "CRITICAL db (1 alert already ended, 1 firing): lag fails"
+    message = page_for(disk, past=PastProblem(2, 120, present_state=2), ended_alerts=("lag fails",))
+    assert message.subject == "Was CRITICAL for 2m, now CRITICAL: db"
     assert "- Ended: lag fails" in message.details
     body = json.loads(body_of(message))
     assert (body["alerts"][0]["fingerprint"], body["ended_alerts"]) == ("disk", ["lag fails"])

@@ -80,20 +80,26 @@ def test_the_acknowledgement_of_one_alert_expires():
     assert site.pages(2 * MINUTE) == [(ANN, "a")]
 
 
-def test_the_first_alert_that_joins_is_named_at_once_and_the_rest_share_a_summary():
+def test_the_alerts_that_join_within_five_minutes_share_one_page():
     site, pages = Site(rule(), rule("second")), []
     for number in range(50):
         site.fire(f"k{number}")
         pages += site.pages(5)
-    assert len(pages) == 2
+    assert len(pages) == 1
     assert site.pages(HOUR) == [("pager", "k49")]
 
 
-@pytest.mark.parametrize("ending", [["c"], ["a", "b", "c"]])
-def test_an_alert_that_ends_before_its_summary_is_still_named(ending):
-    site = paged_site()
+def test_a_rule_sets_how_long_alerts_that_join_wait():
+    site = Site(rule(group_interval="1m"))
+    site.fire("a")
+    site.pages()
     site.fire("b")
-    assert site.pages() == [("pager", "b")]
+    assert (site.pages(30), site.pages(30)) == ([], [("pager", "b")])
+
+
+@pytest.mark.parametrize("ending", [["c"], ["a", "c"]])
+def test_an_alert_that_ends_before_its_page_is_still_reported(ending):
+    site = paged_site()
     site.fire("c")
     assert site.pages(MINUTE) == []
     for key in ending:
@@ -140,7 +146,7 @@ def test_a_new_alert_ends_a_state_that_was_set_by_hand():
     site.fire("a")
     assert (site.pages(), site.alarm.state) == ([], 1)
     site.fire("b")
-    assert site.pages() == [("pager", "b")]
+    assert site.pages(2 * MINUTE) == [("pager", "b")]
 
 
 @pytest.mark.parametrize("key", ["", "a"])
@@ -152,7 +158,7 @@ def test_an_alert_that_a_person_resolved_is_new_when_it_is_reported_again(key):
     site.act("resolve", alert_fingerprint=key)
     assert (site.pages(), site.alarm.open, len(site.alarm.alerts)) == ([], bool(key), len(key))
     site.fire("a")
-    assert site.pages() == [("pager", "a")]
+    assert site.pages(5 * MINUTE) == [("pager", "a")]
 
 
 @pytest.mark.parametrize("action", ["comment", "ack"])
@@ -228,7 +234,7 @@ def test_the_fallback_gets_a_summary_of_the_alerts_that_join():
         site.fire(f"k{number}")
         pages += site.pages()
     pages += site.pages(5 * MINUTE)
-    assert [text for destination, text in pages if destination == "room"] == ["k0", "k1", "k19"]
+    assert [text for destination, text in pages if destination == "room"] == ["k0", "k19"]
 
 
 def test_a_rule_for_worse_states_pages_for_its_first_alert_although_the_alarm_was_critical_already():

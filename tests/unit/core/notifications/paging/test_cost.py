@@ -92,7 +92,7 @@ def summarise(decision: Decision) -> dict:
         "withdrawn": decision.withdrawn,
         "marks": decision.marks,
         "states": {
-            (alarm.id, problem.rule_id, problem.timeline.began_at): (problem.state, problem.verdict)
+            (alarm.id, problem.rule_id, problem.timeline.began_at): decision.outcomes[problem][:2]
             for problem in decision.problems
             for alarm in problem.member.alarms
         },

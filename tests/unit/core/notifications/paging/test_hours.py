@@ -10,12 +10,12 @@ def test_an_escalation_does_not_begin_again_where_two_periods_of_its_rule_touch(
     assert site.wait(DAY) == []
 
 
-def test_a_page_that_is_sent_after_the_hours_goes_to_the_person_on_call_and_not_to_the_shift_that_has_ended():
+def test_a_page_that_is_sent_after_the_hours_goes_to_the_person_on_call_and_the_last_shift_gets_an_update():
     until_handover = {"hours": ["Mon 08:00-09:00"], "timezone": "UTC"}
     site = Site(rule(after=0, pattern=ANY_STATE, to=["rota:ops"], **until_handover), now=MONDAY + WEEK - 10 * MINUTE)
     assert site.check(state=1) == [f"a opened > {ANN}"]
     with site.sender_down():
         site.check(state=2)
         site.wait(20 * MINUTE)
-    assert site.wait(MINUTE) == [f"a opened > {BOB}"]
+    assert site.wait(MINUTE) == [f"a stateinc > {ANN}", f"a opened > {BOB}"]
     assert site.last.subject.startswith("CRITICAL")

@@ -114,5 +114,5 @@ def test_followers_wait_at_most_six_minutes_for_a_handover_that_hangs_in_every_s
 
     site.fail(BOB, *others, result="pending")
     until_handover = MONDAY + WEEK - site.now
-    assert WEB not in paged(site, until_handover + 5 * MINUTE)
-    assert WEB in paged(site, 90)
+    assert WEB not in paged(site, until_handover + 2 * MINUTE)
+    assert WEB in paged(site, 4 * MINUTE)

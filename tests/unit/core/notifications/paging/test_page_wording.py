@@ -101,7 +101,7 @@ def test_a_follower_that_joins_after_the_acknowledgement_is_paged_and_escalates(
     site.check("sw")
     site.act("ack", "sw")
     assert site.wait(MINUTE) + site.check(parent="sw") == ["sw reminder > pager"]
-    assert reason(site) == "sw was acknowledged, but that does not cover 1 related alarm."
+    assert reason(site).endswith(" sw was acknowledged, but that does not cover 1 related alarm.")
     assert site.wait(15 * MINUTE) == ["sw escalation > boss"]
 
 
@@ -147,7 +147,8 @@ def test_the_first_page_about_a_cause_does_not_call_it_back_because_a_follower_w
     site.fire("load", name="a/app")
     site.wait(2 * MINUTE)
     assert site.check("a") + site.wait(10) == ["a opened > pager"]
-    assert reason(site) == ""
+    assert reason(site).startswith("Your worst alert is CRITICAL a/app: ")
+    assert "back" not in reason(site) + site.last.subject
 
 
 def test_a_cause_that_fails_for_the_first_time_is_not_back_for_the_team_of_an_earlier_follower():
@@ -175,4 +176,4 @@ def test_a_snooze_is_not_called_an_acknowledgement():
     site.check("sw")
     site.act("snooze", "sw", duration=HOUR)
     site.check("db", parent="sw")
-    assert reason(site) == "sw was snoozed, but that does not cover 1 related alarm."
+    assert reason(site).endswith(" sw was snoozed, but that does not cover 1 related alarm.")

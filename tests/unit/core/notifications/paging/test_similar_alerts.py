@@ -31,13 +31,13 @@ def test_the_end_of_a_mute_on_a_milder_member_is_not_attributed_to_the_worst_one
     assert page.content.reason == "Since the last message, 1 alert fired or got worse."
 
 
-def test_a_muted_member_that_no_page_has_named_holds_back_a_resolution_for_only_one_summary_interval():
+def test_a_snoozed_similar_alert_holds_back_the_resolution_because_it_has_not_recovered():
     site = Site(rule(), grouping=PODS)
     assert site.check("a/pod") + site.wait(4 * MINUTE) == ["a/pod opened > pager"]
     site.check("b/pod")
     site.act("snooze", "b/pod", duration=HOUR)
-    assert site.end("a/pod") + site.wait(4 * MINUTE) == []
-    assert site.wait(MINUTE) == ["a/pod resolve > pager"]
+    assert site.end("a/pod") + site.wait(30 * MINUTE) == []
+    assert site.end("b/pod") + site.wait(MINUTE) == ["a/pod resolve > pager"]
 
 
 def test_the_resolution_of_a_member_does_not_count_its_former_follower_that_still_fails():

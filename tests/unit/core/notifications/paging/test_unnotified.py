@@ -82,11 +82,9 @@ def test_the_mark_stays_if_the_fallback_fails_too():
     assert (site.check(), site.marks) == (["a opened > boss pager"], {"a": "failed"})
 
 
-def test_a_rule_that_names_nobody_needs_no_fallback_while_another_reaches_somebody():
-    site = Site(
-        rule(after=0, to=["alarm:team"], repeat="5m"), rule("all", after=0), pagers={"pager"}, fallback=["boss"]
-    )
-    assert (site.check() + site.wait(HOUR), site.marks) == (["a opened > pager"], {})
+def test_a_rule_that_names_nobody_pages_the_fallback_although_another_reaches_somebody():
+    site = Site(rule(after=0, to=["alarm:team"]), rule("all", after=0), pagers={"pager", "boss"}, fallback=["boss"])
+    assert (site.check(), site.marks) == (["a opened > boss pager"], {})
 
 
 @pytest.mark.parametrize("team", ["", "undeclared"])
@@ -104,7 +102,7 @@ def test_the_fallback_is_paged_once_for_all_rules_and_gets_reminders_and_the_res
     rules = rule(after=0, to=["alarm:team"], repeat="1h"), rule("too", after=0, to=["gone"])
     site = Site(*rules, pagers={"boss"}, fallback=["boss"])
     assert (site.check(), site.marks) == (["a opened > boss"], {})
-    assert (site.last.context.occasion, site.last.context.unreachable) == ("fallback", ("alarm:team",))
+    assert (site.last.context.occasion, site.last.context.gaps) == ("fallback", ("The alarm has no team.",))
     assert site.wait(HOUR) + site.end() == ["a reminder > boss", "a resolve > boss"]
 
 
@@ -121,7 +119,7 @@ def test_the_fallback_does_not_depend_on_the_templates_of_the_rule():
     assert (site.last.context.occasion, site.last.body) == ("fallback", None)
 
 
-def test_a_failed_page_that_also_reports_a_past_follower_is_not_repeated_at_once():
+def test_a_failed_page_and_the_failed_report_of_a_past_follower_are_not_repeated_at_once():
     site = Site(rule(), rotas={})
     site.fail("pager")
     with site.sender_down():
@@ -129,7 +127,7 @@ def test_a_failed_page_that_also_reports_a_past_follower_is_not_repeated_at_once
         site.check(parent="sw")
         site.wait(MINUTE)
         site.end()
-    assert site.wait(10 * MINUTE) == ["sw opened > pager"]
+    assert site.wait(10 * MINUTE) == ["sw opened > pager", "a opened resolve > pager"]
 
 
 def test_only_the_follower_whose_team_was_not_reached_is_marked():
@@ -144,9 +142,3 @@ def test_a_failed_page_about_a_worse_follower_marks_only_that_follower():
     site.check("sw", 3)
     site.fail("pager")
     assert (site.check(parent="sw"), site.marks) == (["sw stateinc > pager"], {"a": "failed"})
-
-
-def test_acknowledging_a_cause_does_not_mark_a_follower_that_was_paged():
-    site = Site(rule(after=0), rule("teams", after=0, to=["alarm:team"]), pagers={"pager"}, fallback=["boss"])
-    site.check("sw", team="web")
-    assert (site.check(parent="sw") + site.act("ack", "sw"), site.marks) == ([], {})

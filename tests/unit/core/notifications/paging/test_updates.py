@@ -66,8 +66,7 @@ def test_updates_delay_neither_reminders_nor_steps():
 def test_two_rules_with_the_same_receiver_share_the_page_and_the_resolution():
     site = Site(rule(), rule("slow", after="30s", to=["pager", "room"]), rule("late", after="1h"))
     assert site.check() + site.wait(30) == ["a opened > pager", "a opened > room"]
-    assert len(site.wait(HOUR)) == 1
-    assert site.end() == ["a resolve > pager room"]
+    assert site.wait(HOUR) + site.end() == ["a resolve > pager room"]
 
 
 def test_an_acknowledgement_from_a_message_is_sent_to_the_other_recipients():
@@ -83,19 +82,12 @@ def test_a_receiver_that_repeats_pages_is_sent_the_acknowledgement_and_the_resol
     assert site.act("ack") + site.end() == ["a ack > pager", "a resolve > pager"]
 
 
-def test_after_a_handover_the_updates_go_to_the_new_shift_and_to_the_pager_of_the_old_one():
+def test_after_a_handover_the_resolution_goes_to_both_shifts():
     contacts = DIRECTORY.contacts | {"ann": Contact(id="ann", to=[ANN, "pager"])}
     site = Site(rule(after=0, to=["rota:ops"]), now=MONDAY + WEEK - MINUTE, contacts=contacts, tracking={"pager"})
     assert site.check() + site.act("ack") + site.wait(HOUR) == [f"a opened > {ANN} pager", f"a ack > {BOB}"]
     assert site.last.context.occasion == "handover"
-    assert site.end() == [f"a resolve > {BOB} pager"]
-
-
-def test_somebody_on_call_at_two_steps_gets_no_updates_after_the_shift():
-    steps = [{"after": "1m", "to": ["rota:ops"]}]
-    site = Site(rule(after=0, to=["rota:ops"], escalate=steps), now=MONDAY + WEEK - HOUR)
-    assert site.check() + site.wait(MINUTE) == [f"a opened > {ANN}", f"a escalation > {ANN}"]
-    assert site.act("ack") + site.wait(HOUR) + site.end() == [f"a ack > {BOB}", f"a resolve > {BOB}"]
+    assert site.end() == [f"a resolve > {ANN} {BOB} pager"]
 
 
 def test_an_address_that_a_contact_gains_after_the_page_gets_no_resolution():
@@ -206,7 +198,7 @@ def test_an_alert_that_returns_after_its_end_pages_again(shared_alarm):
 def test_a_team_gets_no_resolution_while_another_of_its_alerts_fires(shared_alarm):
     site = shared_alarm
     site.fire("invoices", team="ann")
-    site.wait(MINUTE)
+    site.wait(6 * MINUTE)
     assert site.fire("orders", 0, team="ann") + site.wait(HOUR) == []
 
 

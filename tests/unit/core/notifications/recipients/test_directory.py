@@ -80,7 +80,9 @@ def test_the_default_fallback_leaves_out_people_whose_scope_excludes_the_alarm(e
     defaults = PagingDefaults(scopes={"ann": Role(id="db", rights=["alarms:read"], perimeter=["db*"]).scope()})
     contacts = {name: Contact(id=name, to=[f"{name}@example.org"]) for name in ("ann", "bob")}
     directory = Directory((), contacts, {name: rota_of(name) for name in contacts}, defaults=defaults)
-    assert directory.fallback_addresses(0, [entity_id]) == [f"rota:{name}" for name in on_call]
+    assert [list(tier) for tier in directory.fallback_tiers(0, [entity_id], ()) if tier] == [
+        [f"rota:{name}"] for name in on_call
+    ]
 
 
 def test_a_contact_with_the_id_of_a_team_does_not_replace_its_rota():

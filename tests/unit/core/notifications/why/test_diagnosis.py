@@ -21,7 +21,7 @@ def diagnosis(*rules, alarm=None, cause=None, **options):
     rule_set = build_rule_set(KIND, documents, {})
     assert not rule_set.refused
     missed = MissedAlarm(alarm or critical_alarm(), cause, BEGAN)
-    return diagnose(missed, rules=rule_set, problems=(), now=NOW, **options)
+    return diagnose(missed, rules=rule_set, escalations=(), now=NOW, **options)
 
 
 def diagnosis_on(site, name, *, critical_since):
@@ -29,7 +29,7 @@ def diagnosis_on(site, name, *, critical_since):
     missed = MissedAlarm(site.alarms[name], None, critical_since)
     decision = site.decide()
     problems = index_failing_problems([decision]).get(missed.key, ())
-    return diagnose(missed, rules=site.rules, problems=problems, now=site.now)
+    return diagnose(missed, rules=site.rules, escalations=problems, now=site.now)
 
 
 @pytest.mark.parametrize(

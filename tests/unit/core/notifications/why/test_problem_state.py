@@ -218,7 +218,7 @@ def test_an_alarm_takes_the_state_of_its_worst_off_alert_and_names_it():
     site = Site(rule())
     for key in "abc":
         page_alert(site, key)
-    assert (*summarise(site), derive(site).alert) == ("waiting", "joined", "c")
+    assert (*summarise(site), derive(site).alert) == ("waiting", "joined", "b")
 
 
 def test_an_acknowledged_alert_still_lists_who_was_paged_for_it():
