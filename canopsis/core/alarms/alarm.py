@@ -108,6 +108,19 @@ class RecoveredSnooze(msgspec.Struct, frozen=True):
     mark: AlertMark
 
 
+class KeptAck(msgspec.Struct, frozen=True):
+    """An acknowledgement that an alert has kept through a short recovery.
+
+    Attributes:
+        given_at: When the person gave it.
+        ends_at: When it ends, unless the alert recovers again before.
+    """
+
+    alert_id: str
+    given_at: float
+    ends_at: float
+
+
 class AlertOverflow(msgspec.Struct, frozen=True):
     """Alerts that were merged because their alarm was full: a hash of each key, and what all of them have.
 
@@ -453,6 +466,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         maintenance_since: When it last entered maintenance, or 0.
         snoozed_alerts: The ids of the alerts that fired when the alarm was snoozed, if that is known.
         recovered_snoozes: The snoozes of the alerts that have recovered.
+        kept_acks: The acknowledgements that have outlasted a short recovery.
+        recovered_alerts: The alerts of a Prometheus that have just ended, in case it turns out to have died.
         alert_group: The key of the group that its source has put it in, such as Alertmanager's ``groupKey``.
         ended_alerts: The recoveries of the last minutes.
         alert_labels: The combined labels of its alerts, for matching silences.
@@ -516,6 +531,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     alert_teams: list[str] | None = None
     snoozed_alerts: list[str] | None = None
     recovered_snoozes: list[RecoveredSnooze] | None = None
+    kept_acks: list[KeptAck] | None = None
+    recovered_alerts: list[Alert] | None = None
     ended_alerts: list[EndedAlert] | None = None
     maintenance_since: float = 0.0
     tags: list[str] = msgspec.field(default_factory=list)

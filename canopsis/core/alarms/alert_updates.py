@@ -301,7 +301,7 @@ def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None
 
     for kind in MUTING_MARKS:
         if getattr(alarm, kind) is None:
-            _raise_mark_to_alarm(draft, kind, alerts)
+            raise_mark_to_alarm(draft, kind, alerts)
         elif draft.now_has(kind) is None and (kind not in lacking or kind in alarm.with_cause):
             alerts = [alert.without_mark(kind) for alert in alerts]
     draft.set(alerts=alerts, alert_labels=combined_labels(alerts, alarm.alert_labels))
@@ -321,7 +321,7 @@ def expire_mark(draft: Draft, kind: MutingMark, message: str | None = None) -> N
     draft.unmark(kind, SYSTEM, message)
     if draft.alarm.alerts:
         draft.set(alerts=alerts)
-        _raise_mark_to_alarm(draft, kind, alerts)
+        raise_mark_to_alarm(draft, kind, alerts)
 
 
 def show_worst_alert(draft: Draft, alerts: Sequence[Alert], *, ended_text: str) -> None:
@@ -382,7 +382,7 @@ def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool
     return not unmarked
 
 
-def _raise_mark_to_alarm(draft: Draft, kind: MutingMark, alerts: Sequence[Alert]) -> None:
+def raise_mark_to_alarm(draft: Draft, kind: MutingMark, alerts: Sequence[Alert]) -> None:
     marks = [mark for alert in alerts if alert.marks and (mark := alert.find_mark(kind))]
     if not alerts or len(marks) < len(alerts):
         return

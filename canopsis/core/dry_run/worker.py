@@ -13,6 +13,8 @@ from canopsis.base.hashing import blake2b
 from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.kept_acks import index_acknowledged_pods
+from canopsis.core.alarms.labels import SENT_LABELS
 from canopsis.core.alarms.steps import archive_old_steps
 from canopsis.core.decoding.names import resolve_names
 from canopsis.core.dry_run.configuration import SiteConfiguration
@@ -83,6 +85,7 @@ class SimulatedWorker:
     def __init__(self, configuration: SiteConfiguration, read_entity: ReadEntity) -> None:
         self._configuration = configuration
         self._read_entity = read_entity
+        self._acknowledged: dict[str, Alarm] = {}
         self._timing = replace(
             configuration.timing,
             ack_timeout=self._find_ack_timeout,
@@ -114,11 +117,16 @@ class SimulatedWorker:
             del self._followers[old_cause_id][alarm.id]
         if cause_id:
             self._followers.setdefault(cause_id, {})[alarm.id] = None
+        if alarm.ack is not None and alarm.alert_labels:
+            self._acknowledged[alarm.id] = alarm
+        else:
+            self._acknowledged.pop(alarm.id, None)
         self.alarms[alarm.id] = self.newest[alarm.entity_id] = alarm
 
     def forget(self, alarm_id: str) -> None:
         """Free the memory of a resolved alarm that the sender has finished with."""
         alarm = self.alarms.pop(alarm_id)
+        self._acknowledged.pop(alarm_id, None)
         if not self._followers.get(alarm_id):
             self._followers.pop(alarm_id, None)
         next_alarm_needs_it = alarm.state or alarm.swings
@@ -179,7 +187,7 @@ class SimulatedWorker:
         change = None
         if before is not None or not lifecycle.can_skip_lifecycle(event, None, rules, now):
             event.event_id = event.event_id or blake2b(b"%d" % next(self._event_numbers), digest_size=16).hexdigest()
-            change = lifecycle.apply(event, before, rules, now, newest=0.0, around=self._build_context(event.entity_id))
+            change = lifecycle.apply(event, before, rules, now, newest=0.0, around=self._build_context(event))
         if type(event) is Check:
             self._note_check(event, before if change is None else change.alarm, now)
         if change is None:
@@ -195,8 +203,11 @@ class SimulatedWorker:
         self.store(alarm)
         return AlarmUpdate(event, alarm, published, change.fields)
 
-    def _build_context(self, entity_id: str) -> AlarmContext:
-        context = AlarmContext(self._timing, self._get_facts(entity_id), last_ok=self._last_ok.get(entity_id, 0.0))
+    def _build_context(self, event: Event) -> AlarmContext:
+        entity_id, timing = event.entity_id, self._timing
+        if self._acknowledged and type(event) is Check and event.state and "pod" in event.extra.get(SENT_LABELS, ()):
+            timing = replace(timing, acknowledged_pods=index_acknowledged_pods(self._acknowledged.values()))
+        context = AlarmContext(timing, self._get_facts(entity_id), last_ok=self._last_ok.get(entity_id, 0.0))
         resolved = self.newest.get(entity_id)
         if resolved is None or resolved.open:
             return context
@@ -205,6 +216,7 @@ class SimulatedWorker:
             unrecovered=resolved if resolved.state else None,
             failure_clocks=resolved.failure_clocks or (),
             ended_alerts=resolved.ended_alerts or (),
+            history=resolved.paging,
         )
 
     def _note_check(self, check: Check, alarm: Alarm | None, now: float) -> None:

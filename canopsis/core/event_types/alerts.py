@@ -1,11 +1,14 @@
 """The ``alertsend`` event, which ends the alerts that have expired, and what the actions on one alert share."""
 
+import msgspec
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert, AlertMark, MutingMark
 from canopsis.core.alarms.alert_updates import record_ended_alerts, show_worst_alert, store_alerts
-from canopsis.core.alarms.alerts import firing_alerts, worst
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.alerts import combined_teams, firing_alerts, worst
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, open_new_alarm, speaker
+from canopsis.core.alarms.labels import combined_labels
+from canopsis.core.alarms.silent_sources import SilentSource, has_only_expired, list_recovered, renew
 from canopsis.core.alarms.steps import ALERT_MARK_STEPS
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
@@ -15,6 +18,9 @@ _EXPIRED = "the alert expired: its source did not send it again"
 
 OWN_ALERT_ONLY = "own_alert_only"
 """The key in ``extra`` that limits an action to the alerts of its own source. The API sets it for tools."""
+
+SILENT_SOURCES, TAKEN_BACK = "silent_sources", "taken_back"
+"""The keys in the ``extra`` of ``alertsend``: the sources whose alerts must not expire, and an alert to fire again."""
 
 FINGERPRINT = Field(
     fields.label_check("alert_fingerprint"),
@@ -102,19 +108,49 @@ def _next_expiry(alarm: Alarm, _rules: LifecycleRules) -> float | None:
 
 def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     at, alerts = min(event.timestamp, now), firing_alerts(alarm)
-    left = [alert for alert in alerts if alert.ends is None or alert.ends > at]
-    if len(left) == len(alerts):
+    if (taken_back := _read_taken_back(event, at)) is not None:
+        left = alerts if any(alert.id == taken_back.id for alert in alerts) else [*alerts, taken_back]
+    else:
+        silent = msgspec.convert(event.extra.get(SILENT_SOURCES, ()), list[SilentSource])
+        kept = (alert for alert in alerts if not _has_expired(alert, at) or has_only_expired(alert, silent))
+        left = [renew(alert, at) if _has_expired(alert, at) else alert for alert in kept]
+    if left == alerts:
         return None
     shown = worst(left)
+    if taken_back is not None and taken_back.find_mark("ack") and not alarm.state:
+        # A return after OK ends the alarm's acknowledgement. Without that, the alert's own gives it a new one.
+        alarm = structs.replace(alarm, ack=None)
     draft = Draft(structs.replace(event, output=_EXPIRED if shown is None else shown.output), alarm, now)
     show_worst_alert(draft, left, ended_text=_EXPIRED)
     record_ended_alerts(draft, left)
+    draft.set(recovered_alerts=list_recovered(alarm, left, ended_at=at))
     store_alerts(draft, left)
     if not left:
         draft.set(expired_at=at)
     return draft.change()
 
 
+def _has_expired(alert: Alert, at: float) -> bool:
+    return alert.ends is not None and alert.ends <= at
+
+
+def _read_taken_back(event: AlertsEnd, at: float) -> Alert | None:
+    return renew(msgspec.convert(event.extra[TAKEN_BACK], Alert), at) if TAKEN_BACK in event.extra else None
+
+
+def _reopen(event: AlertsEnd, now: float) -> Change | None:
+    """Open an alarm for an alert that was resolved before its source was known to be silent."""
+    alert = _read_taken_back(event, min(event.timestamp, now))
+    if alert is None:
+        return None
+    event = structs.replace(event, output=alert.output, tags=list(alert.tags))
+    labels, teams = combined_labels([alert], None), combined_teams([alert], None)
+    change = open_new_alarm(event, alert.state, now, alerts=[alert], alert_labels=labels, alert_teams=teams)
+    draft = Draft.going_on(event, change, now)
+    store_alerts(draft, [alert])
+    return draft.change("opened")
+
+
 _SUMMARY = "Alerts expired because their source did not send them again."
 
-DECLARED = (EventType(AlertsEnd, _SUMMARY, from_sources=False, act=_end, due=_next_expiry),)
+DECLARED = (EventType(AlertsEnd, _SUMMARY, from_sources=False, act=_end, opens=_reopen, due=_next_expiry),)

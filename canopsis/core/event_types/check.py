@@ -31,6 +31,7 @@ from canopsis.core.alarms.labels import combined_labels, sent_labels
 from canopsis.core.alarms.marks import keeps_manual_state
 from canopsis.core.alarms.reporters import Report, has_already_ended, reporters_of
 from canopsis.core.alarms.service_report import SERVICE_SOURCE, read_service_report
+from canopsis.core.alarms.silent_sources import list_recovered
 from canopsis.core.event_types.alerts import FINGERPRINT
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
@@ -312,6 +313,9 @@ def _store_update(draft: Draft, event: Check, update: AlertUpdate) -> None:
     if update.ended is not None:
         draft.set(ended_alerts=update.ended)
     record_ended_alerts(draft, update.alerts)
+    ends_at = None if event.state else event.extra.get(ENDED_AT)
+    ended_at = ends_at if isinstance(ends_at, int | float) and ends_at > 0 else draft.t
+    draft.set(recovered_alerts=list_recovered(draft.alarm, update.alerts, ended_at=ended_at))
     store_alerts(draft, update.alerts, reason=reason)
     if update.is_new and draft.alarm.state:
         draft.step(NEW_ALERT, speaker(event), event.state, text)

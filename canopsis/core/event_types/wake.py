@@ -9,6 +9,7 @@ from canopsis.core.alarms.alarm import Alarm, AlertMark
 from canopsis.core.alarms.alert_updates import expire_mark
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules
+from canopsis.core.alarms.kept_acks import end_kept_acks
 from canopsis.core.alarms.marks import ACK_EXPIRED
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
@@ -22,6 +23,8 @@ def _wake(event: Wake, alarm: Alarm, rules: LifecycleRules, now: float) -> Chang
     draft = Draft(event, alarm, now)
     if alarm.ack is not None and alarm.ack_expires is not None and alarm.ack_expires <= now:
         expire_mark(draft, "ack", ACK_EXPIRED)
+    if alarm.kept_acks:
+        end_kept_acks(draft)
     if alarm.alerts:
         alerts = []
         for alert in firing_alerts(draft.current()):
@@ -50,6 +53,8 @@ def _next_timer(alarm: Alarm, rules: LifecycleRules) -> float | None:
         due = first
     if alarm.ack is not None and alarm.ack_expires is not None and (due is None or alarm.ack_expires < due):
         due = alarm.ack_expires
+    for kept in alarm.kept_acks or ():
+        due = min(due or inf, kept.ends_at)
     for mark in (alarm.maintenance, alarm.unstable):
         if mark is not None and mark.until is not None and (due is None or mark.until < due):
             due = mark.until

@@ -28,6 +28,8 @@ _OMITTED |= {
     "paged_by",
     "failure_clocks",
     "ended_alerts",
+    "kept_acks",
+    "recovered_alerts",
 }
 _OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "expired_at"}
 _OMITTED |= {"snoozed_alerts", "recovered_snoozes", "arrived_late_at", "regrouped_at", "alert_teams", "paging"}

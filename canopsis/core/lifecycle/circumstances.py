@@ -27,9 +27,10 @@ from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
 from canopsis.core.alarms.failure_clocks import pause_clocks, start_clock
 from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.flapping_rule import FlappingRule
+from canopsis.core.alarms.kept_acks import AcknowledgedPods, end_acks, find_new_acks, give_acks, has_been_acknowledged
 from canopsis.core.alarms.marks import PROBLEM_ENDED
 from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
-from canopsis.core.alarms.paging_history import AlertHistory
+from canopsis.core.alarms.paging_history import AlertHistory, PagingHistory
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.check import Check
@@ -60,6 +61,7 @@ class TimingRules:
     delays: RuleSet[DelayRule, Delays] = field(default_factory=RuleSet)
     ack_timeout: Callable[[Ack, Alarm], float | None] | None = None
     outlived_problem: Callable[[AlertHistory, float, int, float], bool] | None = None
+    acknowledged_pods: AcknowledgedPods = field(default_factory=dict)
 
 
 class AlarmContext(NamedTuple):
@@ -73,6 +75,7 @@ class AlarmContext(NamedTuple):
         unrecovered: The entity's previous alarm, if it was closed while its check still failed.
         failure_clocks: Those of the entity's previous alarm, because a delay adds up failures across alarms.
         ended_alerts: The last recoveries of the entity's previous alarm.
+        history: The paging history of the entity's previous alarm, if that was resolved a moment ago.
     """
 
     rules: TimingRules = TimingRules()
@@ -82,6 +85,7 @@ class AlarmContext(NamedTuple):
     unrecovered: Alarm | None = None
     failure_clocks: Sequence[FailureClock] = ()
     ended_alerts: Sequence[EndedAlert] = ()
+    history: PagingHistory | None = None
 
 
 EMPTY_CONTEXT = AlarmContext()
@@ -98,14 +102,22 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
     alarm = change.alarm
     sets_state = type(event) is Check or type(event) is ChangeState
     outlived = _find_outlived_acks(event, alarm, around.rules, now) if alarm.paging and sets_state else ()
-    if _has_no_context(alarm, around) and type(event) is not Ack and not outlived:
+    history, pods = around.history if before is None else before.paging, around.rules.acknowledged_pods
+    may_be_acknowledged = (
+        type(event) is Check and bool(event.state) and bool(pods or (history and has_been_acknowledged(history)))
+    )
+    if _has_no_context(alarm, around) and type(event) is not Ack and not outlived and not may_be_acknowledged:
         return change
     draft = Draft.going_on(event, change, now)
     if outlived:
-        _end_acks(draft, outlived)
+        end_acks(draft, outlived, PROBLEM_ENDED)
     if alarm.open:
         _copy_entity_facts(draft, around.known)
         _end_ack_of_former_team(draft)
+        if may_be_acknowledged and (
+            acks := find_new_acks(draft.current(), before, history=history, pods=pods, now=draft.t)
+        ):
+            give_acks(draft, acks)
         _pause_failure_clocks(draft, around)
         subject = draft.current()
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
@@ -148,15 +160,6 @@ def _find_outlived_acks(event: Event, alarm: Alarm, rules: TimingRules, now: flo
         if (last.state != state or is_more_urgent) and rules.outlived_problem(history, mark.t, state, now):
             outlived.add(alert.id)
     return outlived
-
-
-def _end_acks(draft: Draft, alert_ids: set[str]) -> None:
-    alarm = draft.alarm
-    alerts = [alert.without_mark("ack") if alert.id in alert_ids else alert for alert in firing_alerts(alarm)]
-    if alarm.ack is not None:
-        draft.unmark("ack", SYSTEM, PROBLEM_ENDED)
-    if alarm.alerts:
-        draft.set(alerts=alerts)
 
 
 def _limit_ack(draft: Draft, timeout: float | None) -> None:

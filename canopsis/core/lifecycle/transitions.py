@@ -120,6 +120,8 @@ UNPUBLISHED_FIELDS = WAKE_AT | {
     "alert_group",
     "alert_teams",
     "ended_alerts",
+    "kept_acks",
+    "recovered_alerts",
     "last_event",
     "events_count",
     "regrouped_at",

@@ -12,6 +12,9 @@ from msgspec import UNSET, UnsetType, structs
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm, AlertReporter, EndedAlert, FailureClock, FlapHistory
 from canopsis.core.alarms.change import DEFAULT_CANCEL_RESOLVE_DELAY, DEFAULT_RESOLVE_DELAY, Change, LifecycleRules
+from canopsis.core.alarms.failure_clocks import RECOVERY_TIME
+from canopsis.core.alarms.kept_acks import AcknowledgedPods, index_acknowledged_pods
+from canopsis.core.alarms.labels import SENT_LABELS
 from canopsis.core.business_services.checkpoints import find_checkpoints
 from canopsis.core.business_services.member_changes import member_changes
 from canopsis.core.decoding.envelope import Envelope, Suppression
@@ -38,6 +41,7 @@ from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.last_ok import OK_SEARCH_PERIOD, LastOk, restore_last_ok
 from canopsis.engines.alarm.lost_repeats import read_lost_repeats
 from canopsis.engines.alarm.paging import PagingHistories
+from canopsis.engines.alarm.silent_sources import SilentSourceSweep
 from canopsis.engines.alarm.storms import StormBatch, StormLookups
 from canopsis.engines.alarm.timers import AlarmTimers
 from canopsis.engines.alarm.topics import FeedTopics
@@ -187,6 +191,8 @@ class AlarmEngine(Engine):
         self._paging = PagingHistories(LiveRecorder(self._notification_rules))
         self._timers = AlarmTimers(self._rules, self.failed_items)
         self._sweep = WindowSweep(self._windows, self.failed_items)
+        self._silent_sources = SilentSourceSweep()
+        self._acknowledged_pods: tuple[float, AcknowledgedPods] = (0.0, {})
         self._ignored = IgnoredChecks()
         self._topics = FeedTopics()
         self._grouping = AlarmGrouper(self.failed_items)
@@ -256,6 +262,7 @@ class AlarmEngine(Engine):
         effects = ticket_numbers.events_for_new_tickets(now, ctx, self.failed_items)
         regroup_events, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
+        timed += self._silent_sources.complete(timed, now, ctx)
         effects.publish += to_the_chain([*timed, *regroup_events])
         effects.write = writes
         return effects
@@ -269,6 +276,7 @@ class AlarmEngine(Engine):
 
     def forget_beat(self) -> None:
         self._sweep = WindowSweep(self._windows, self.failed_items)
+        self._silent_sources = SilentSourceSweep()
         self._grouping = AlarmGrouper(self.failed_items)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
@@ -309,6 +317,7 @@ class AlarmEngine(Engine):
             self._delays.current(ctx),
             ack_timeout=ack_timeout,
             outlived_problem=self._paging.has_outlived_problem,
+            acknowledged_pods=self._load_acknowledged_pods(events, may_change, ctx),
         )
         known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
         unknown = sorted(name for name, cached in known.items() if cached.alarm is None and cached.swings is UNSET)
@@ -319,6 +328,20 @@ class AlarmEngine(Engine):
         if any(rule.act.problem for rule in rules.delays.rules):
             self._load_failure_clocks(may_change, ctx)
         return rules
+
+    def _load_acknowledged_pods(
+        self, events: Sequence[Event], may_change: Collection[str], ctx: Context
+    ) -> AcknowledgedPods:
+        """Return them if a check may begin an alert about a pod. A storm of such alerts reads them once a second."""
+        checks = (event for event in events if type(event) is Check and event.state and event.entity_id in may_change)
+        labels = (check.extra.get(SENT_LABELS) for check in checks)
+        if not any(isinstance(sent, dict) and "pod" in sent for sent in labels):
+            return {}
+        read_at, pods = self._acknowledged_pods
+        if not read_at <= ctx.now < read_at + 1:
+            pods = index_acknowledged_pods(ctx.ask(alarms.acknowledged_pods, ctx.now - RECOVERY_TIME))
+            self._acknowledged_pods = ctx.now, pods
+        return pods
 
     def _load_failure_clocks(self, entity_ids: Collection[str], ctx: Context) -> None:
         memory = self._memory
@@ -385,6 +408,7 @@ class AlarmEngine(Engine):
             known.unrecovered,
             known.failure_clocks or (),
             known.ended_alerts,
+            self._paging.get_resolved(own.entity_id),
         )
         if type(own) is Check:
             own = self._record_check(own, known, effects, now)

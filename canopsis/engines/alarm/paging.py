@@ -48,6 +48,9 @@ class PagingHistories:
     def forget(self) -> None:
         self._resolved = None
 
+    def get_resolved(self, entity_id: str) -> PagingHistory | None:
+        return self._resolved.get(entity_id) if self._resolved else None
+
     def has_outlived_problem(self, alert: AlertHistory, acknowledged_at: float, state: int, now: float) -> bool:
         return self._recorder is not None and has_outlived_problem(
             self._recorder.rules, alert, acknowledged_at, state, now

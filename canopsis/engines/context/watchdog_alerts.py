@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from canopsis.core.alarms.labels import labels_by_name, sent_labels
 from canopsis.core.entities import watchdog_alert
 from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.watchdog_alert import WatchdogRepeats
@@ -31,15 +32,17 @@ class WatchdogAlerts:
 
     def _record(self, source_id: str, event: Check, now: float) -> Operation:
         key, report = (source_id, event.alert_fingerprint), event.extra[watchdog_alert.REPORT]
+        ends_at = event.extra.get("ends_at")
+        ends_at = ends_at if isinstance(ends_at, int | float) and ends_at > 0 else None
         if report == watchdog_alert.RESOLVED:
             # This event opens an alarm itself. The silence that follows it must not page a second time.
             self._repeats.pop(key, None)
-            return entity_timers.stop_expecting_watchdog(source_id, now)
+            labels, since = labels_by_name(sent_labels(event.extra)), ends_at or event.timestamp
+            return entity_timers.stop_expecting_watchdog(source_id, key[1], labels, since=since, now=now)
 
         if len(self._repeats) >= MAX_WATCHDOGS:
             self._repeats.clear()
         previous = self._repeats.get(key, WatchdogRepeats(event.timestamp))
         repeats = self._repeats[key] = previous.record(event.timestamp, is_repeat=report == watchdog_alert.REPEATED)
-        ends_at = event.extra.get("ends_at")
-        timeout = repeats.compute_timeout(ends_at if isinstance(ends_at, int | float) else None, event.timestamp)
-        return entity_timers.expect_watchdog(source_id, timeout, now)
+        timeout = repeats.compute_timeout(ends_at, event.timestamp)
+        return entity_timers.expect_watchdog(source_id, key[1], timeout, now)

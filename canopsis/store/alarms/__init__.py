@@ -24,6 +24,7 @@ from canopsis.store.alarms.candidates import (
 )
 from canopsis.store.alarms.collection import COLLECTION, INDEXES, LEADING, RETIRED_INDEXES
 from canopsis.store.alarms.lookups import (
+    acknowledged_pods,
     by_ids,
     expire_renamed,
     find_due,
@@ -41,6 +42,7 @@ from canopsis.store.alarms.lookups import (
     open_with_fields,
     set_wake_at,
     summaries_by_ids,
+    with_recovered_alerts,
     with_timers,
 )
 from canopsis.store.alarms.query import (
@@ -65,6 +67,7 @@ __all__ = [
     "ListedAlarm",
     "OpenAlarmCount",
     "Show",
+    "acknowledged_pods",
     "build_alarm_prefilter",
     "by_ids",
     "causes",
@@ -100,5 +103,6 @@ __all__ = [
     "set_wake_at",
     "stored_field",
     "summaries_by_ids",
+    "with_recovered_alerts",
     "with_timers",
 ]

@@ -28,6 +28,7 @@ LEADING: Document = {"open": True, "followers.alarms": {"$gt": 0}}
 UNNOTIFIED: Document = {"open": True, "unnotified.since": {"$gt": 0}}
 """Matches the open alarms marked "nobody notified". A resolved alarm may keep the field, but it is ignored."""
 
+ACKNOWLEDGED: Document = {"ack.t": {"$gt": 0}}
 SNOOZED: Document = {"open": True, "snooze.until": {"$gt": 0}}
 WITH_SNOOZED_ALERT: Document = {"open": True, "alerts.marks.kind": "snooze"}
 
@@ -48,6 +49,7 @@ INDEXES = (
     _fact_index("by_owner", "owner"),
     _fact_index("by_parents", "parents"),
     _fact_index("by_label", "alert_labels"),
+    IndexModel([("resolved", ASCENDING)], name="acknowledged", partialFilterExpression=ACKNOWLEDGED),
     IndexModel([("snooze.until", ASCENDING)], name="snoozed", partialFilterExpression=SNOOZED),
     IndexModel([("alerts.marks.kind", ASCENDING)], name="snoozed_alert", partialFilterExpression=WITH_SNOOZED_ALERT),
     # A partial index needs ``open`` too: the planner only uses an index whose first field the query constrains.

@@ -11,6 +11,7 @@ from pymongo import ASCENDING, DESCENDING
 from canopsis.core import subject
 from canopsis.core.alarms.alarm import Alarm, FailureClock, FlapHistory
 from canopsis.store.alarms.collection import (
+    ACKNOWLEDGED,
     BATCH_SIZE,
     COLLECTION,
     WITHOUT_LARGE_FIELDS,
@@ -160,13 +161,29 @@ def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
 
 def open_followers(db: Store, cause_id: str) -> list[Alarm]:
     """Return the open alarms grouped under a cause, without their history. Raises StoreError."""
+    return _read_undamaged(db, {"cause.alarm_id": cause_id, "open": True}, hint="by_cause")
+
+
+def acknowledged_pods(db: Store, resolved_since: float) -> list[Alarm]:
+    """Return the acknowledged alarms about pods that are open, or were resolved lately. Raises StoreError."""
+    is_recent = [{"resolved": None}, {"resolved": {"$gte": resolved_since}}]
+    wanted = {**ACKNOWLEDGED, "$or": is_recent, "alert_labels": {"$regex": "^pod="}}
+    return _read_undamaged(db, wanted, hint="acknowledged")
+
+
+def with_recovered_alerts(db: Store, since: float) -> list[Alarm]:
+    """Return the alarms that remember an alert which has ended since a time. Raises StoreError."""
+    has_recovery = {"recovered_alerts.ends": {"$gte": since}}
+    resolved = {"open": False, "resolved": {"$gte": since}}
+    return [*_read_undamaged(db, {"open": True} | has_recovery), *_read_undamaged(db, resolved | has_recovery)]
+
+
+def _read_undamaged(db: Store, wanted: Document, hint: str | None = None) -> list[Alarm]:
+    """Read alarms without their history. A damaged one must not block the work on the others."""
     with store_errors("reading alarms"):
-        documents = list(
-            db[COLLECTION].find({"cause.alarm_id": cause_id, "open": True}, {"steps": False}, hint="by_cause")
-        )
+        documents = list(db[COLLECTION].find(wanted, {"steps": False}, hint=hint))
     readable = []
     for document in documents:
-        # A damaged follower must not block an action on its cause.
         with suppress(msgspec.ValidationError):
             readable.append(msgspec.convert(document, Alarm))
     return readable

@@ -9,17 +9,25 @@ Fields of an entity document:
     missed_at: When the job of a heartbeat last missed a run, while it is overdue.
     polled, habit: Whether a source may be a poller, and its longest recent pauses.
     watchdog_timeout: The seconds within which a source must repeat its Watchdog alert.
+    stopped_watchdogs: For each Watchdog of a source that has stopped firing, its ``labels`` and since when.
 
 The collection ``entity_timers`` holds one document, with the progress of the job itself.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from math import inf
 
 import msgspec
 from pymongo import ASCENDING, ReturnDocument
 
+from canopsis.core.alarms import silent_sources
+from canopsis.core.alarms.labels import fingerprint_of, labels_by_name
+from canopsis.core.alarms.silent_sources import WATCHDOG_LAG, WATCHDOG_LEAD, SilentSource
 from canopsis.core.entities import watchdog_alert
+from canopsis.core.entities.entity import connector_id
+from canopsis.core.subject import names_in
 from canopsis.store.entities import CHANGED, COLLECTION, DUE_NOW
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Operation, Update, Upsert, Writes
@@ -123,20 +131,43 @@ def record_event(entity_ids: Collection[str], now: float, *, polled: bool = Fals
     return Update({"_id": {"$in": sorted(entity_ids)}}, [{"$set": fields}, {"$unset": "silent_since"}])
 
 
-def expect_watchdog(source_id: str, timeout: float | None, now: float) -> Update:
+def expect_watchdog(source_id: str, key: str, timeout: float | None, now: float) -> Update:
     """Return the write that watches a source for its next Watchdog alert. Without a ``timeout``, the last one stays."""
     last_timeout = {"$ifNull": ["$watchdog_timeout", watchdog_alert.DEFAULT_TIMEOUT]}
-    return _set_watchdog_timeout(source_id, timeout or last_timeout, now)
+    return _set_watchdog(source_id, {"watchdog_timeout": timeout or last_timeout, _stopped_field(key): "$$REMOVE"}, now)
 
 
-def stop_expecting_watchdog(source_id: str, now: float) -> Update:
-    return _set_watchdog_timeout(source_id, None, now)
+def stop_expecting_watchdog(source_id: str, key: str, labels: Mapping[str, str], *, since: float, now: float) -> Update:
+    stopped = {"$literal": {"since": since, "labels": [f"{name}={value}" for name, value in labels.items()]}}
+    return _set_watchdog(source_id, {"watchdog_timeout": None, _stopped_field(key): stopped}, now)
 
 
-def _set_watchdog_timeout(source_id: str, timeout: float | Document | None, now: float) -> Update:
+def _stopped_field(key: str) -> str:
+    return f"stopped_watchdogs.{fingerprint_of({'key': key})}"
+
+
+def _set_watchdog(source_id: str, fields: Document, now: float) -> Update:
     # Changing ``heard`` voids the write of a periodic job that has read the old timeout.
-    fields = {"watchdog_timeout": timeout, "heard": {"$max": ["$heard", now]}, "wake_at": DUE_NOW}
-    return Update({"_id": source_id}, [{"$set": fields}])
+    return Update({"_id": source_id}, [{"$set": fields | {"heard": {"$max": ["$heard", now]}, "wake_at": DUE_NOW}}])
+
+
+def list_silent_sources(db: Store, now: float) -> list[SilentSource]:
+    """Return the sources like Prometheus that are silent, or whose Watchdog has stopped. Raises StoreError."""
+    fields = ["heard", "silent_since", "watchdog_timeout", "stopped_watchdogs"]
+    ids = [re.compile(f"^{re.escape(connector_id(connector, ''))}") for connector in sorted(silent_sources.CONNECTORS)]
+    with store_errors("reading sources"):
+        documents = list(db[COLLECTION].find({"_id": {"$in": ids}}, fields))
+    sources = []
+    for document in documents:
+        _, connector, name = names_in(document["_id"])
+        heard, timeout = document.get("heard", now), document.get("watchdog_timeout") or inf
+        # The first alerts expire a little before the Watchdog, which by then has missed two of its repeats.
+        if document.get("silent_since") or heard + timeout / 2 < now:
+            sources.append(SilentSource(connector, name or "", since=heard))
+        for stopped in (document.get("stopped_watchdogs") or {}).values():
+            since, until = stopped["since"] - WATCHDOG_LEAD, stopped["since"] + WATCHDOG_LAG
+            sources.append(SilentSource(connector, name or "", since, until, labels_by_name(stopped["labels"])))
+    return sources
 
 
 def wake_entities(entity_ids: Sequence[str]) -> Update:

@@ -100,6 +100,47 @@ def test_one_dead_prometheus_is_noticed_while_another_shares_its_alertmanager(si
     assert critical_entities(site) == ["resource:am1/Watchdog"]
 
 
+DOWN = {"alertname": "OrdersDbDown", "instance": "db1:9187", "severity": "critical"}
+
+
+def list_open_outputs(site):
+    return [alarm["output"] for alarm in site.db[alarms.COLLECTION].find({"component": "db1", "state": 2})]
+
+
+@pytest.mark.parametrize("watchdog_lag", [-30, 0, 30, 100])
+def test_an_alert_of_a_dead_prometheus_stays_open_until_that_returns(site, watchdog_lag):
+    notify(site, alert(), alert(**DOWN))
+    site.wait(5 * MINUTE)
+    first, second = (alert("resolved"), alert("resolved", **DOWN))[:: -1 if watchdog_lag > 0 else 1]
+    notify(site, first | {"endsAt": iso(site.now)})
+    site.wait(abs(watchdog_lag))
+    notify(site, second | {"endsAt": iso(site.now)})
+    for seconds in (20, 20 * MINUTE, HOUR):
+        site.wait(seconds)
+        assert list_open_outputs(site) == ["OrdersDbDown (last known state: its source is silent)"]
+
+    notify(site, alert(started=site.now))
+    site.wait(6 * MINUTE)
+    assert list_open_outputs(site) == []
+
+
+def test_an_alert_of_a_dead_prometheus_that_posted_directly_does_not_expire(site):
+    for _ in range(3):
+        site.wait(MINUTE)
+        post(site, [{"labels": labels, "endsAt": iso(site.now + 4 * MINUTE)} for labels in (WATCHDOG, DOWN)])
+    for _ in range(20):
+        site.wait(MINUTE)
+        assert len(list_open_outputs(site)) == 1
+
+
+def test_an_alert_recovers_while_another_prometheus_is_dead(site):
+    notify(site, alert(monitor="paris"), alert(monitor="oslo"), alert(monitor="oslo", **DOWN))
+    site.wait(5 * MINUTE)
+    notify(site, alert("resolved", monitor="paris"), alert("resolved", monitor="oslo", **DOWN), alert(monitor="oslo"))
+    site.wait(MINUTE)
+    assert list_open_outputs(site) == []
+
+
 def test_a_dead_replica_opens_no_alarm_while_the_other_fires(site):
     notify(site, alert("resolved", prometheus_replica="a"), alert(prometheus_replica="b"))
     assert alarm_count(site) == 0

@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.silent_sources import SilentSource
 from canopsis.core.alarms.steps import Segment
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.disk_reserve.reserve import MemberDisk
@@ -18,6 +19,7 @@ from canopsis.runtime.contract import InternalMessage
 from canopsis.store import alarms, change_feed, disk_reserve, entities, notifications, paging, rules
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.coordination import leases
+from canopsis.store.entities import timers as entity_timers
 from canopsis.store.history import event_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
@@ -37,6 +39,9 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.last_ok_times: "last_ok_times",
     alarms.last_swings: "last_swings",
     alarms.with_timers: "mistimed_alarms",
+    alarms.acknowledged_pods: "acknowledged_pods",
+    alarms.with_recovered_alerts: "with_recovered_alerts",
+    entity_timers.list_silent_sources: "list_silent_sources",
     alarm_steps.steps_of_events: "older_steps",
     event_log.contents: "stored_contents",
     event_log.events_with_ids: "stored_events",
@@ -82,6 +87,7 @@ class FakeContext:
     log: list[Event] = field(default_factory=list)
     segments: dict[str, Segment] = field(default_factory=dict)
     reads: list[tuple[Any, ...]] = field(default_factory=list)
+    silent_sources: list[SilentSource] = field(default_factory=list)
     away: bool = False
     ids: int = 0
 
@@ -107,6 +113,18 @@ class FakeContext:
 
     def resolved_histories(self, _since: float, _attempt) -> dict[str, Any]:
         return {alarm.entity_id: alarm.paging for alarm in self.resolved if alarm.paging}
+
+    def acknowledged_pods(self, resolved_since: float) -> list[Alarm]:
+        return [alarm for alarm in self._open_or_resolved(resolved_since) if alarm.ack]
+
+    def with_recovered_alerts(self, since: float) -> list[Alarm]:
+        return [alarm for alarm in self._open_or_resolved(since) if alarm.recovered_alerts]
+
+    def _open_or_resolved(self, since: float) -> list[Alarm]:
+        return [*self.alarms.values(), *(alarm for alarm in self.resolved if (alarm.resolved or 0) >= since)]
+
+    def list_silent_sources(self, _now: float) -> list[SilentSource]:
+        return self.silent_sources
 
     def new_tickets(self, _attempt) -> list[tickets.TicketAnnouncement]:
         return []

@@ -45,6 +45,8 @@
  * @property {Array<string> | null} [alert_teams]
  * @property {Array<string> | null} [snoozed_alerts]
  * @property {Array<RecoveredSnooze> | null} [recovered_snoozes]
+ * @property {Array<KeptAck> | null} [kept_acks]
+ * @property {Array<Alert> | null} [recovered_alerts]
  * @property {Array<EndedAlert> | null} [ended_alerts]
  * @property {number} [maintenance_since]
  * @property {Array<string>} [tags]
@@ -138,6 +140,13 @@
  * @typedef {object} RecoveredSnooze
  * @property {string} alert_id
  * @property {AlertMark} mark
+ */
+
+/**
+ * @typedef {object} KeptAck
+ * @property {string} alert_id
+ * @property {number} given_at
+ * @property {number} ends_at
  */
 
 /**
