@@ -18,7 +18,9 @@ canopsis safety-check --json
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    summary = "List the alarms that have been critical for 15 minutes, and that no delivered message has named."
+    summary = (
+        "List the alarms that have been critical or unknown for 15 minutes, and that no delivered message has named."
+    )
     parse = parser("canopsis safety-check", summary, EXAMPLES)
     parse.add_argument("--limit", type=int, default=50, metavar="N", help="list at most this many alarms")
     parse.add_argument("--json", action="store_true", help="print JSON")
@@ -49,6 +51,6 @@ def _paragraphs(page: Mapping[str, Any], now: float) -> Iterator[str]:
         for entry in page["data"]
     ]
     if rows:
-        yield table(("ALARM", "CRITICAL FOR", "REPORTED", "REASON"), rows)
+        yield table(("ALARM", "FAILING FOR", "REPORTED", "REASON"), rows)
     if len(rows) < page["total"]:
         yield f"these are {len(rows)} of {format_total(page)}; raise --limit to see more"

@@ -20,6 +20,9 @@ from canopsis.core.status import STATES
 
 CRITICAL = STATES.index("critical")
 
+WATCHED_STATES = (CRITICAL, STATES.index("unknown"))
+"""A check that cannot run may hide any failure. Wherever this module says "critical", *unknown* is meant too."""
+
 _STATE_STEPS = ("stateinc", "statedec", "changestate")
 
 INTERVAL = 60.0
@@ -191,7 +194,7 @@ def find_missed_alarms(
     """Return the unmuted alerts that have been critical for some time without any notification being delivered."""
     missed = []
     for alarm in alarms:
-        if not alarm.open or alarm.state != CRITICAL or TEST_TAG in alarm.tags or _is_muted(alarm):
+        if not alarm.open or alarm.state not in WATCHED_STATES or TEST_TAG in alarm.tags or _is_muted(alarm):
             continue
         cause = causes.get(alarm.cause_id)
         min_time = MIN_OWN_CRITICAL_TIME if is_own_alarm(alarm) else MIN_CRITICAL_TIME
@@ -244,7 +247,7 @@ def is_own_alarm(alarm: Alarm) -> bool:
 
 def _find_critical_alerts(alarm: Alarm) -> Iterator[tuple[Alert | None, float]]:
     """Yield each unmuted critical alert of a critical alarm, and since when it is critical."""
-    critical = [alert for alert in firing_alerts(alarm) if alert.state == CRITICAL] if alarm.alerts else []
+    critical = [alert for alert in firing_alerts(alarm) if alert.state in WATCHED_STATES] if alarm.alerts else []
     yield from ((alert, alert.state_since) for alert in critical if needs_page(alert))
     if not critical:
         # No listed alert is critical, so use the time of the alarm's own last change of state.
@@ -253,7 +256,7 @@ def _find_critical_alerts(alarm: Alarm) -> Iterator[tuple[Alert | None, float]]:
 
 
 def needs_page(alert: Alert) -> bool:
-    return alert.state == CRITICAL and not (alert.marks or alert.maintenance or alert.pending_until)
+    return alert.state in WATCHED_STATES and not (alert.marks or alert.maintenance or alert.pending_until)
 
 
 def last_named_at(

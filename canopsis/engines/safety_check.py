@@ -23,6 +23,7 @@ from canopsis.core.safety_check import (
     last_named_at,
 )
 from canopsis.core.schedules.durations import text_of
+from canopsis.core.status import STATES
 from canopsis.core.subject import entity_label
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
@@ -184,7 +185,7 @@ class SafetyCheck:
             entry.id: diagnose(
                 entry,
                 rules=recorder.rules,
-                problems=problems.get(entry.key, ()),
+                escalations=problems.get(entry.key, ()),
                 now=now,
                 rules_saved_at=saved_at,
                 messages_kept_since=now - notifications.KEPT,
@@ -232,6 +233,7 @@ def _describe_missed(missed: MissedAlarm, diagnosis: Diagnosis) -> StoredAlarm:
         output="" if missed.alert is None else one_line(missed.alert.output, MAX_OUTPUT),
         entity_id=missed.alarm.entity_id,
         name=name_of({"component": missed.alarm.component, "resource": missed.alarm.resource}),
+        state=(missed.alert or missed.alarm).state,
         critical_since=missed.critical_since,
         diagnosis=diagnosis,
         patience=Patience(),
@@ -294,13 +296,15 @@ def _queue_summary(overdue: Sequence[StoredAlarm], now: float, ctx: Context) -> 
     """Return the outbox inserts of the message about unnotified alarms."""
     oldest_first = sorted(overdue, key=lambda entry: (entry.critical_since, entry.name))
     noun = "alerts" if any(entry.alert_id for entry in overdue) else "alarms"
-    what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical {noun}"
+    states = [STATES[state] for state in sorted({entry.state for entry in overdue})]
+    what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} {' or '.join(states)} {noun}"
     headline = f"Nobody was notified of {what}"
     unmatched = [entry for entry in overdue if entry.diagnosis.reason in UNMATCHED]
     lines = [f"{headline}." if unmatched else f"{headline}, although a page was due."]
     for missed in oldest_first[:MAX_NAMED]:
         name = f"{missed.name} ({missed.output})" if missed.output else missed.name
-        lines.append(f"- {name}, critical for {(now - missed.critical_since) // 60:.0f} min. {missed.diagnosis.text}")
+        minutes = (now - missed.critical_since) // 60
+        lines.append(f"- {name}, {STATES[missed.state]} for {minutes:.0f} min. {missed.diagnosis.text}")
     if len(overdue) > MAX_NAMED:
         lines.append(f"- and {len(overdue) - MAX_NAMED} more")
     lines.append("Find somebody to handle this.")
@@ -310,7 +314,7 @@ def _queue_summary(overdue: Sequence[StoredAlarm], now: float, ctx: Context) -> 
         lines.append("Then run canopsis safety-check and canopsis doctor.")
 
     summary_id = notification_id(RULE, *sorted(entry.id for entry in overdue))
-    return ctx.ask(fallback.build_messages, summary_id, f"CRITICAL {headline}", "\n".join(lines), now)
+    return ctx.ask(fallback.build_messages, summary_id, f"{states[0].upper()} {headline}", "\n".join(lines), now)
 
 
 def _queue_upgrade_summary(

@@ -16,6 +16,7 @@ from canopsis.core.safety_check import (
     NOT_COUNTED,
     OWN_CONNECTOR_NAMES,
     STALE_AFTER,
+    WATCHED_STATES,
     DeliveredMessage,
     Diagnosis,
     LastDeliveries,
@@ -76,6 +77,7 @@ class StoredAlarm(msgspec.Struct, frozen=True, kw_only=True):
     reported_at: float | None = None
     alert_id: str = ""
     output: str = ""
+    state: int = CRITICAL
 
     @property
     def alarm_id(self) -> str:
@@ -117,7 +119,11 @@ class SafetyCheckEntry(msgspec.Struct, kw_only=True):
 
 
 def find_candidates(db: Store, now: float) -> list[Candidate]:
-    wanted: Document = {"open": True, "state": CRITICAL, "created": {"$lte": now - MIN_OWN_CRITICAL_TIME}}
+    wanted: Document = {
+        "open": True,
+        "state": {"$in": WATCHED_STATES},
+        "created": {"$lte": now - MIN_OWN_CRITICAL_TIME},
+    }
     is_own = {"connector": SYSTEM, "connector_name": {"$in": OWN_CONNECTOR_NAMES}}
     is_silent_source = {"silence": {"$ne": None}, "resource": {"$regex": f"{SOURCE_SUFFIX}$"}}
     wanted["$and"] = [{"$or": [{"created": {"$lte": now - MIN_CRITICAL_TIME}}, is_own, is_silent_source]}]
@@ -236,7 +242,7 @@ def listing(db: Store, query: SafetyCheckQuery, now: float) -> Page:
             for row in db[COLLECTION].find(in_scope, ["alert_id"], sort=order, limit=COUNT_LIMIT)
         }
         alarm_ids = sorted({alarm_id for alarm_id, _ in listed.values()})
-        wanted = {"$and": [{"_id": {"$in": alarm_ids}, "state": CRITICAL}, unhandled]}
+        wanted = {"$and": [{"_id": {"$in": alarm_ids}, "state": {"$in": WATCHED_STATES}}, unhandled]}
         fields = ["unnotified", "connector", *_ALERT_FIELDS]
         current = list(db[alarms.COLLECTION].find(wanted, fields, hint="_id_")) if listed else []
         still_firing = {(alarm["_id"], alert_id) for alarm in current for alert_id in _unmuted_alert_ids(alarm)}

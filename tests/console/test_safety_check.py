@@ -28,7 +28,7 @@ def test_the_nobody_notified_indicator_is_green_only_after_a_clean_safety_check(
     with visiting(browser, site) as visitor:
         page = visitor.page
         tile = page.locator(".tile", has_text="Nobody notified")
-        card = page.get_by_role("region", name="Critical for 15 minutes, nobody notified")
+        card = page.get_by_role("region", name="Critical or unknown for 15 minutes, nobody notified")
         visitor.log_in()
         visitor.open("screen=overview")
         expect(card).to_contain_text("has not run")

@@ -41,7 +41,7 @@ def alarm_trend(call: Call) -> Response:
 
 @resource.get(
     "/safety-check",
-    "List the alarms that have been critical for 15 minutes, and that no delivered message has named.",
+    "List the alarms that have been critical or unknown for 15 minutes, and that no delivered message has named.",
     subject="alarms",
     bounded=True,
     query=SafetyCheckQuery,

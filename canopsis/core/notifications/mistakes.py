@@ -13,7 +13,7 @@ from canopsis.core.status import STATES
 
 MAX_MISTAKES = 200
 
-_CRITICAL = STATES.index("critical")
+_CRITICAL, _UNKNOWN = STATES.index("critical"), STATES.index("unknown")
 _LONGEST_UNITLESS_MINUTES = 60
 """Up to this value, a number without a unit is more likely meant as minutes than as seconds."""
 
@@ -33,6 +33,12 @@ def _find_all(rules: Rules, check: ReadinessCheck, now: float) -> Iterator[str]:
     for team in map(check.directory.teams.get, sorted(paged_teams)):
         if team is not None and not team.rota and len(team.members) > 1:
             yield f"team {team.name or team.id}: it has no rota, so all its members are paged at once. Give it a rota"
+    deciding = [rule for rule in rules.rules if rule.act.pages or rule.rule.nobody]
+    if deciding and not any(_can_match_state(rule, _UNKNOWN) for rule in deciding):
+        yield (
+            "no rule pages for the state unknown, so a check that cannot run reaches only the fallback, after 15m. "
+            "Write state: {$gte: 2} for critical and unknown"
+        )
 
 
 def _find_missing_units(rule: ActiveRule) -> Iterator[str]:
@@ -64,7 +70,12 @@ def _can_match_critical(rule: ActiveRule) -> bool:
         "severity" in str(pattern.get(name)) for name in ("tags", "alert_labels", "severity")
     ):
         return False
-    return "state" not in pattern or patterns.compile({"state": pattern["state"]})({"state": _CRITICAL})
+    return _can_match_state(rule, _CRITICAL)
+
+
+def _can_match_state(rule: ActiveRule, state: int) -> bool:
+    pattern = rule.rule.selector()
+    return "state" not in pattern or patterns.compile({"state": pattern["state"]})({"state": state})
 
 
 def _find_empty_steps(rule: ActiveRule, check: ReadinessCheck, now: float) -> Iterator[str]:

@@ -46,7 +46,7 @@ export function NoFallback({ page }) {
 /** @param {{page: Item, onMore: (() => void) | null}} props */
 export function SafetyCheck({ page, onMore }) {
   if (!page.total && !page.stale) return null;
-  const title = t("Critical for 15 minutes, nobody notified");
+  const title = t("Critical or unknown for 15 minutes, nobody notified");
   const hidden = page.total - page.data.length;
   const more = t("{count} more", { count: hidden });
   return html`<section class="card safety-check" id="safety-check" aria-label=${title}><h2>${title}</h2>

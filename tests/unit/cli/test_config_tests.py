@@ -182,7 +182,7 @@ def site_with(rule=None, **items):
         "contact": {name: {"to": [f"{name}@example.org"]} for name in ("ann", "bob", "mia")},
         "rota": {"db": {"members": ["ann", "bob"], "start": "2027-01-04T09:00"}},
         "team": {"db": {"members": ["ann", "bob"], "rota": "db", "manager": "mia"}},
-        "notification-rule": {"critical": {"pattern": {"state": 2}, "to": ["team:db"]} | (rule or {})},
+        "notification-rule": {"critical": {"pattern": {"state": {"$gte": 2}}, "to": ["team:db"]} | (rule or {})},
     }
     return json.dumps(site | items)
 
@@ -226,8 +226,9 @@ def test_what_a_plan_rejects_fails_the_test(run, site, error):
         (site_with({"escalate": [{"after": "5m", "to": ["team:db/2"]}]}, rota={"db": ANN_ALONE}), "a second person"),
         (site_with({"after": 15}), "after: 15 means seconds"),
         (site_with(OFFICE_HOURS | {"final": True}), "it holds critical alerts for up to 2d15h"),
+        (site_with({"pattern": {"state": 2}}), "no rule pages for the state unknown"),
     ],
-    ids=["daily gap", "no rota", "no manager", "no second", "no unit", "final office hours"],
+    ids=["daily gap", "no rota", "no manager", "no second", "no unit", "final office hours", "only critical"],
 )
 def test_a_likely_mistake_gets_a_warning(run, site, warning):
     assert warning in run(site=site)[1]

@@ -29,7 +29,8 @@ def is_listed(alarm, *messages, cause=None, now=NOW):
     return bool(find_missed_alarms([alarm], causes=causes, delivered_at=last_deliveries(messages), now=now))
 
 
-def test_an_unnotified_alarm_is_listed_after_being_critical_for_15_minutes():
+def test_an_unnotified_alarm_is_listed_after_being_critical_or_unknown_for_15_minutes():
+    assert is_listed(critical_alarm(state=3))
     assert is_listed(critical_alarm())
     assert is_listed(critical_alarm(steps=[]))
     assert not is_listed(critical_alarm(), now=NOW - 1)
@@ -43,7 +44,7 @@ def test_critical_duration_counts_from_the_last_state_change(kind):
 
 
 @pytest.mark.parametrize(
-    "fields", [*MARKS, MAINTENANCE, {"pending_until": NOW + 60}, {"state": 3}, {"open": False}, {"tags": [TEST_TAG]}]
+    "fields", [*MARKS, MAINTENANCE, {"pending_until": NOW + 60}, {"state": 1}, {"open": False}, {"tags": [TEST_TAG]}]
 )
 def test_muted_milder_closed_and_test_alarms_are_not_listed(fields):
     assert not is_listed(critical_alarm(**fields))
