@@ -217,6 +217,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (11, "reports count past alarms for the teams of their alerts", report_progress.request_recount),
     (11, "notices become paging histories and the delivery log", old_notices.convert_notices),
     (12, "tools own the sources that they have sent for", tools.adopt_sources_and_limits),
+    (12, "the default grouping rules keep environments apart", rules.update_default_grouping),
 )
 """The data migrations, as (schema version, description, function). Each must be safe to run twice.
 

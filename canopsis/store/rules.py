@@ -25,6 +25,9 @@ from pymongo import ASCENDING, IndexModel, ReplaceOne, UpdateOne
 from pymongo.client_session import ClientSession
 
 from canopsis.base.hashing import blake2b
+from canopsis.core.alarms.alarm import SYSTEM
+from canopsis.core.grouping import rule as grouping_rule
+from canopsis.core.grouping.default_rules import DEFAULT_RULES
 from canopsis.core.health import UnusableRule
 from canopsis.core.on_call import rota
 from canopsis.core.parameters import flag, text, words
@@ -553,6 +556,15 @@ def migrate_filter_rules(db: Store) -> None:
     for priority, rule_id in _in_order(by_id):
         rule = _convert_legacy_rule(by_id[rule_id]) | {"id": rule_id, "priority": priority}
         put(db, RuleUpdate("event-filter", rule, "migration"))
+
+
+def update_default_grouping(db: Store) -> None:
+    """Replace each default grouping rule with the present one, unless somebody has edited or deleted it."""
+    for rule in DEFAULT_RULES:
+        update = update_of(grouping_rule.KIND.name, rule, SYSTEM)
+        stored = db[COLLECTION].find_one({"_id": _key(update.kind, rule.id), "author": SYSTEM})
+        if stored and stored["rule"] != update.document:
+            put(db, update, rev=1)
 
 
 def add_default_order(db: Store) -> None:

@@ -17,10 +17,10 @@ DEFAULT_RULES = (
     ),
     GroupingRule(
         id="prometheus-alerts",
-        description="Groups the alerts that come straight from Prometheus by name and cluster.",
+        description="Groups the alerts that come straight from Prometheus by name, cluster and environment.",
         by="field",
         pattern={"connector": "alertmanager", "alert_group": {"$exists": False}},
-        same=["tags.alertname", "tags.cluster"],
+        same=["tags.alertname", "tags.cluster", "tags.env", "tags.environment"],
         within=_WITHIN,
         priority=_PRIORITY,
     ),

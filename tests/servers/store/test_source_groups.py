@@ -3,6 +3,7 @@
 import pytest
 import yaml
 
+from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.store import migrations, rules, schema
 from tests.servers.store.test_inbound_formats import database, site  # noqa: F401 - fixtures
 from tests.unit.test_repository import blocks
@@ -52,6 +53,14 @@ def test_alerts_straight_from_prometheus_are_one_line_for_each_name_and_cluster(
 def test_an_upgrade_adds_no_rule(site):  # noqa: F811 - a fixture
     migrate_from(site.db, 10)
     assert grouping_rules(site.db) == {}
+
+
+@pytest.mark.parametrize(("author", "is_updated"), [(SYSTEM, True), ("ann", False)])
+def test_an_upgrade_keeps_environments_apart_unless_somebody_has_edited_the_rule(new_site, author, is_updated):
+    released = {"rule.same": ["tags.alertname", "tags.cluster"], "author": author}
+    new_site.db[rules.COLLECTION].update_one({"id": "prometheus-alerts"}, {"$set": released})
+    migrate_from(new_site.db, 11)
+    assert ("tags.env" in grouping_rules(new_site.db)["prometheus-alerts"]["same"]) is is_updated
 
 
 def test_a_deleted_default_rule_does_not_come_back(new_site):
