@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Annotated, Any, Literal
 from urllib.parse import quote, urlencode, urlsplit
 
@@ -28,6 +28,7 @@ _MIN_SUBJECT = 50
 _GSM_EXTENSION = frozenset("^{}\\[~]|€")
 """The characters that count double in the GSM 7-bit alphabet."""
 
+_SENTENCE_END = re.compile(r'(?<=[."])\s+(?=[A-Z])')
 _NUMBER = re.compile(r"\+?[0-9]{3,20}")
 _SAMPLE = {"to": "+15555550100", "id": "0" * 32}
 _PLACEHOLDERS = "{{ to }}, {{ text }} and {{ id }}"
@@ -121,17 +122,33 @@ def _text(message: Message, length: int) -> str:
 
     subject, content = message.brief_subject or subject_of(message), message.content
     if message.folded:
-        details = ["; ".join(item for item in content.items if not subject.startswith(item))]
+        items = "; ".join(item for item in content.items if not subject.startswith(item))
+        start, sentences = [subject, items], []
     else:
-        output = summarize_output(message.alert)
-        values = (f"{label}: {value}" for label, value in content.facts if label == VALUE)
-        details = ["" if output in subject else output, *values, content.reason]
-    text = " ".join(" - ".join(filter(None, (subject, *details))).split())
+        # The text of a problem would contradict "Resolved".
+        output = "" if message.is_end and not message.is_past else summarize_output(message.alert)
+        values = [f"{label}: {value}" for label, value in content.facts if label == VALUE]
+        start, sentences = (
+            [subject, "" if output in subject else output],
+            [*values, *_SENTENCE_END.split(content.reason)],
+        )
+    text = " ".join(" - ".join(filter(None, start)).split())
 
     for link in filter(None, (message.ack_link, message.link)):
         room = length - _gsm_size(f" {link}")
         if room >= min(_gsm_size(text), _MIN_SUBJECT):
-            return f"{fitted(text, room, _gsm_size)} {link}"
+            return f"{_add_sentences(text, sentences, room)} {link}"
+    return _add_sentences(text, sentences, length)
+
+
+def _add_sentences(text: str, sentences: Iterable[str], length: int) -> str:
+    """Return a text with as many whole sentences as fit. The most important ones come first."""
+    ends_sentence = False
+    for sentence in filter(None, sentences):
+        longer = f"{text}{' ' if ends_sentence else ' - '}{sentence}"
+        if _gsm_size(longer) > length:
+            break
+        text, ends_sentence = longer, sentence.endswith((".", '"'))
     return fitted(text, length, _gsm_size)
 
 

@@ -87,7 +87,7 @@ def test_each_sort_of_message_is_one_short_line(gateway):
         send("sms", notification, gateway.settings() | {"length": 60})
     assert [sent_text.removeprefix(f"{ONE} ") for sent_text in gateway.seen] == [
         "CRITICAL sw1 is down: 480 related alarms on 60 hosts - no...",
-        "Resolved: sw1 - no answer to ping",
+        "Resolved: sw1",
         "Test: This is a test",
         "Call me",
         "300 messages - [warning] db0: opened; [warning] db1: ...",

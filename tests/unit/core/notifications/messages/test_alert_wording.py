@@ -8,6 +8,7 @@ from canopsis.core.alarms.change import LifecycleRules
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.lifecycle import apply
 from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.messages.context import MessageContext
 from canopsis.core.rules.notification import KIND
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.notifiers.phones import sms
@@ -103,6 +104,19 @@ def test_a_resolution_names_the_alert_and_its_place():
     expected = "Resolved: VolumeIsAboutToRunOutOfSpace on db1 /var/lib/postgresql in prod-eu"
     assert render(ended, "resolve").subject == expected
     assert render(ended, "resolve", subject="{{ labels.cluster }}").subject == "prod-eu"
+
+
+def test_the_sms_of_a_resolution_does_not_repeat_the_problem():
+    ended = report(DISK, FULL, alarm=report(DISK, FULL).alarm, status="resolved")
+    assert "3% space" not in sms._text(render(ended, "resolve"), 320)
+
+
+def test_an_sms_drops_whole_sentences():
+    context = MessageContext(occasion="escalation", unanswered=("Ann",), unreachable=("Bob",))
+    message = replace(render(report(DISK, FULL)), context=context)
+    whole = sms._text(message, 1000)
+    assert whole.endswith(" Ann did not respond. Bob could not be reached.")
+    assert sms._text(message, len(whole) - 1) == whole.removesuffix(" Bob could not be reached.")
 
 
 def test_an_sms_has_the_summary_the_value_and_the_link():
