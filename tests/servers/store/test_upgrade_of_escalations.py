@@ -57,7 +57,7 @@ with client.opened(msgspec.json.decode(sys.argv[1], type=StoreSettings)) as db:
 """
 
 
-RELEASE_1_2 = "474d3fb2"
+RELEASE_1_2, RELEASE_2_0 = "474d3fb2", "75b73d33"
 
 IN_THE_MIDDLE_OF_EVERYTHING = """
 import sys
@@ -106,7 +106,8 @@ with client.opened(msgspec.json.decode(sys.argv[1], type=StoreSettings)) as db:
     site.now += 0.5
     site.run(6)
     site.run(3 * MINUTE, step=MINUTE)
-    assert db.covered_followers.find_one()
+    has_notices = migrations.VERSION < 11
+    assert db.covered_followers.find_one() or not has_notices
     db.notices.update_many({"alarm_id": site.alarm("damaged")["_id"]}, {"$set": {"runs": "damaged"}})
     damaged = db.notices.find_one_and_delete({"runs": "damaged"})
 
@@ -118,9 +119,10 @@ with client.opened(msgspec.json.decode(sys.argv[1], type=StoreSettings)) as db:
     site.run(4)
     site.now += 1
     effects = site.beats.pop("dispatcher")(site.now, StoreContext(db, site.now))
-    write.apply(db, {"notices": effects.write["notices"]})
-    assert db.notices.find_one({"sending.0": {"$exists": True}})
-    db.notices.insert_one(damaged)
+    if has_notices:
+        write.apply(db, {"notices": effects.write["notices"]})
+        assert db.notices.find_one({"sending.0": {"$exists": True}})
+        db.notices.insert_one(damaged)
 
     site.checks(2, "brief", "unread")
     site.check(2, "keyed", alert_fingerprint="b")
@@ -228,3 +230,34 @@ def test_a_site_of_1_2_in_the_middle_of_escalations_ladders_snoozes_and_a_storm_
         *(f"first {name} resolve" for name in ("acknowledged", "escalated", "expired", "ladder")),
         *(f"{to} {name} resolve" for to in ("second", "third") for name in ("escalated", "ladder")),
     ]
+
+
+def test_a_site_of_2_0_in_the_middle_of_escalations_ladders_snoozes_and_a_storm_loses_no_page(mongodb, db, tmp_path):
+    settings = msgspec.json.encode(replace(mongodb.settings(), database=db.name)).decode()
+    upgraded_at = run_old_release(RELEASE_2_0, tmp_path, settings, IN_THE_MIDDLE_OF_EVERYTHING)
+    migrations.ensure(db)
+    site = PagingSite(db)
+    site.now = upgraded_at
+
+    assert sorted(site.run(10)) == [
+        "first brief opened resolve",
+        "first half-sent opened",
+        "first keyed reminder",
+        "first queued opened",
+        "first recovered resolve",
+        "first unread opened",
+        "first woken reminder",
+    ]
+    paged_before, paged_now = ("damaged", "keyed", "shared", "storm"), ("half-sent", "unread", "woken")
+    by_minute = {minute: sorted(site.run(MINUTE, step=MINUTE)) for minute in range(1, 21)}
+    assert {minute: delivered for minute, delivered in by_minute.items() if delivered} == {
+        1: ["third ladder opened"],
+        4: [*(f"second {name} escalation" for name in paged_before), "third escalated escalation"],
+        6: ["first slow opened"],
+        8: ["second queued escalation"],
+        9: ["first reminded reminder"],
+        10: [f"second {name} escalation" for name in paged_now],
+        14: ["first snoozed reminder", *(f"third {name} escalation" for name in paged_before)],
+        18: ["third queued escalation"],
+        20: [f"third {name} escalation" for name in paged_now],
+    }
