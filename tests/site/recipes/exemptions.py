@@ -147,12 +147,6 @@ EXEMPTIONS = {
             RunWithOtherArguments("tests/console/test_demo_lifecycle.py", '"suggestions", "accept"'),
         ),
     ],
-    "docs/paging-guarantee.md": [
-        Exemption(
-            "python -m tests.paging_simulator",
-            RunWithOtherArguments("tests/unit/test_paging_simulator.py", '"tests.paging_simulator", "--days"'),
-        ),
-    ],
     "docs/production.md": [
         Exemption("ssh-keygen", _NEEDS_SSH, count=3),
         Exemption(
