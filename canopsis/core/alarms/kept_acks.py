@@ -89,7 +89,8 @@ def _find_lasting_ack(history: PagingHistory, alert: Alert, now: float) -> Mute 
     last = spans[failure_ends]
     is_worse = WEIGHTS[alert.state] > WEIGHTS[last.state] or 0 < last.urgency < rank_priority(alert.priority)
     # The person may have acted during the recovery, when only the alarm can have a mark.
-    during_recovery = [mute for phase in history.phases[-1:] for mute in phase.mutes if mute.at >= spans[-1].at]
+    recovered = (phase for phase in history.phases[-1:] if not phase.is_failing)
+    during_recovery = [mute for phase in recovered for mute in phase.mutes if mute.at >= spans[-1].at]
     mutes = (mute for mute in (*during_recovery, *last.mutes) if mute.reason == "acknowledged" and now < mute.until)
     mute = next(mutes, None)
     if mute is None or is_worse:

@@ -99,6 +99,17 @@ class TestFlappingCheck:
         assert site.pages() == [("pager", "down")]
 
 
+def test_an_alert_that_flaps_does_not_take_the_acknowledgement_of_another():
+    site = Site(rule())
+    site.fire("steady")
+    for state in (2, 0, 2, 0):
+        site.fire("flapping", state)
+        site.pages(30)
+    site.act("ack", alert_fingerprint="steady")
+    site.fire("flapping")
+    assert site.alarm.ack is None
+
+
 class TestCrashLoop:
     @pytest.fixture
     def site(self):
