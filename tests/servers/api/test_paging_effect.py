@@ -196,8 +196,9 @@ def test_gaps_that_a_rota_already_has_need_no_confirmation(web):
 
 @pytest.mark.parametrize(("broken", "intact"), [("Mon-Fri", "Sat,Sun"), ("Sat,Sun", "Mon-Fri")])
 def test_a_rule_is_checked_in_its_own_hours_whatever_the_time_is_now(web, broken, intact):
-    send(web, "apply", [WEB_RULE | {"hours": [broken]}, WEB_RULE | {"id": "other", "hours": [intact]}])
-    effect = plan(web, WEB_RULE | {"hours": [broken], "pattern": {"tags": "route:www"}})
+    rule = WEB_RULE | {"timezone": "UTC"}
+    assert send(web, "apply", [rule | {"hours": [broken]}, rule | {"id": "other", "hours": [intact]}]).refused == []
+    effect = plan(web, rule | {"hours": [broken], "pattern": {"tags": "route:www"}})
     assert changes(effect) == ["!Down+Slow: Ann > nobody"]
     assert (datetime.fromtimestamp(effect.alerts[0].hours.start, UTC).weekday() >= 5) == (broken == "Sat,Sun")
 
