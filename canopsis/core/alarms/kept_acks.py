@@ -82,7 +82,7 @@ def _find_lasting_ack(history: PagingHistory, alert: Alert, now: float) -> Mute 
     spans = next((known.spans for known in history.alerts if known.id == alert.id), ())
     if not spans or not _is_short_recovery(spans[-1], now):
         return None
-    failure_ends = max(index for index, span in enumerate(spans) if span.state)
+    failure_ends = max((index for index, span in enumerate(spans) if span.state), default=0)
     failure_starts = max((index + 1 for index, span in enumerate(spans[:failure_ends]) if not span.state), default=0)
     if not failure_starts or not _is_short_recovery(spans[failure_starts - 1], spans[failure_starts].at):
         return None
