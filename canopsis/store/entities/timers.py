@@ -151,22 +151,37 @@ def _set_watchdog(source_id: str, fields: Document, now: float) -> Update:
     return Update({"_id": source_id}, [{"$set": fields | {"heard": {"$max": ["$heard", now]}, "wake_at": DUE_NOW}}])
 
 
+class _StoppedWatchdog(msgspec.Struct):
+    since: float
+    labels: list[str]
+
+
+class _WatchedSource(msgspec.Struct):
+    heard: float | None = None
+    silent_since: float | None = None
+    watchdog_timeout: float | None = None
+    stopped_watchdogs: dict[str, _StoppedWatchdog] = {}
+
+
 def list_silent_sources(db: Store, now: float) -> list[SilentSource]:
     """Return the sources like Prometheus that are silent, or whose Watchdog has stopped. Raises StoreError."""
-    fields = ["heard", "silent_since", "watchdog_timeout", "stopped_watchdogs"]
     ids = [re.compile(f"^{re.escape(connector_id(connector, ''))}") for connector in sorted(silent_sources.CONNECTORS)]
     with store_errors("reading sources"):
-        documents = list(db[COLLECTION].find({"_id": {"$in": ids}}, fields))
+        documents = list(db[COLLECTION].find({"_id": {"$in": ids}}, list(_WatchedSource.__struct_fields__)))
     sources = []
     for document in documents:
+        try:
+            source = msgspec.convert(document, _WatchedSource)
+        except msgspec.ValidationError:
+            continue  # One damaged source must not stop the timers of all alarms.
         _, connector, name = names_in(document["_id"])
-        heard, timeout = document.get("heard", now), document.get("watchdog_timeout") or inf
+        heard = source.heard or now
         # The first alerts expire a little before the Watchdog, which by then has missed two of its repeats.
-        if document.get("silent_since") or heard + timeout / 2 < now:
+        if source.silent_since or heard + (source.watchdog_timeout or inf) / 2 < now:
             sources.append(SilentSource(connector, name or "", since=heard))
-        for stopped in (document.get("stopped_watchdogs") or {}).values():
-            since, until = stopped["since"] - WATCHDOG_LEAD, stopped["since"] + WATCHDOG_LAG
-            sources.append(SilentSource(connector, name or "", since, until, labels_by_name(stopped["labels"])))
+        for stopped in source.stopped_watchdogs.values():
+            since, until = stopped.since - WATCHDOG_LEAD, stopped.since + WATCHDOG_LAG
+            sources.append(SilentSource(connector, name or "", since, until, labels_by_name(stopped.labels)))
     return sources
 
 

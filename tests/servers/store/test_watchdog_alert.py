@@ -7,7 +7,7 @@ import pytest
 from canopsis.gateway.counters import Totals
 from canopsis.gateway.forwarder import status_event
 from canopsis.sources.webhook import WebhookRequest, sources
-from canopsis.store import alarms
+from canopsis.store import alarms, entities
 from tests.servers.store.clockwork import START, Clockwork
 
 MINUTE, HOUR = 60, 3600
@@ -108,7 +108,7 @@ def list_open_outputs(site):
 
 
 @pytest.mark.parametrize("watchdog_lag", [-30, 0, 30, 100])
-def test_an_alert_of_a_dead_prometheus_stays_open_until_that_returns(site, watchdog_lag):
+def test_an_alert_of_a_dead_prometheus_stays_open_until_its_watchdog_fires_again(site, watchdog_lag):
     notify(site, alert(), alert(**DOWN))
     site.wait(5 * MINUTE)
     first, second = (alert("resolved"), alert("resolved", **DOWN))[:: -1 if watchdog_lag > 0 else 1]
@@ -131,6 +131,15 @@ def test_an_alert_of_a_dead_prometheus_that_posted_directly_does_not_expire(site
     for _ in range(20):
         site.wait(MINUTE)
         assert len(list_open_outputs(site)) == 1
+
+
+def test_a_damaged_source_does_not_stop_the_timers_of_alarms(site):
+    notify(site, alert(), alert(**DOWN))
+    notify(site, alert("resolved", **DOWN))
+    damage = {"$set": {"stopped_watchdogs": {"key": "damaged"}}}
+    assert site.db[entities.COLLECTION].update_one({"watchdog_timeout": {"$gt": 0}}, damage).modified_count
+    site.wait(2 * MINUTE)
+    assert site.db[alarms.COLLECTION].count_documents({"open": True}) == 0
 
 
 def test_an_alert_recovers_while_another_prometheus_is_dead(site):
