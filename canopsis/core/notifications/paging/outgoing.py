@@ -16,8 +16,9 @@ from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.happenings import RESOLVED, word_of_step
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext, with_context
 from canopsis.core.notifications.messages.wording import MAX_LISTED, MAX_NAMED
-from canopsis.core.notifications.paging.group import TrackedAlarm
-from canopsis.core.notifications.paging.log import Log, LogEntry
+from canopsis.core.notifications.paging.group import Member, TrackedAlarm
+from canopsis.core.notifications.paging.log import Kind, Log, LogEntry
+from canopsis.core.notifications.recipients.directory import Destination
 from canopsis.core.status import WEIGHTS
 from canopsis.core.subject import entity_label, names_in
 
@@ -178,3 +179,21 @@ def change_id(alert: Mapping[str, Any]) -> str:
     event_id: str = alert["event_id"]
     steps = alert.get("steps")
     return f"{event_id} {steps[0].get('t')}" if steps and alert.get("event_type") == "check" else event_id
+
+
+def start_entry(member: Member, destination: Destination, *, rule_id: str, kind: Kind, now: float) -> LogEntry:
+    """Return the log entry of a message about an alarm, with the fields that pages and updates share."""
+    return LogEntry(
+        at=now,
+        kind=kind,
+        rule=rule_id,
+        history=member.history.id,
+        rev=member.history.rev,
+        alarm_id=member.alarm.id,
+        entity_id=member.alarm.entity_id,
+        destination=destination.name,
+        contact=destination.contact,
+        via_rota=destination.via_rota,
+        state=member.state,
+        group_state=member.state,
+    )

@@ -8,9 +8,9 @@ from canopsis.core.notifications.messages.context import Occasion
 from canopsis.core.notifications.paging import ladders
 from canopsis.core.notifications.paging.escalation import Escalation
 from canopsis.core.notifications.paging.group import Group, Member
-from canopsis.core.notifications.paging.log import Claim, LogEntry, Mention
+from canopsis.core.notifications.paging.log import Claim, Kind, Mention
 from canopsis.core.notifications.paging.needs import Need
-from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage, RelatedAlarm, start_entry
 from canopsis.core.notifications.paging.pace import Debt, PlannedMessage
 from canopsis.core.notifications.paging.page_wording import PageWording
 from canopsis.core.notifications.paging.problems import Problem
@@ -73,21 +73,12 @@ class _PageBuilder:
         if not self._is_report and escalation.problem.subject == about.history.id:
             states += self._list_follower_states()
         claims = self._build_claims()
-        entry = LogEntry(
-            at=self._group.now,
-            kind="past" if self._is_report else "page",
-            rule=escalation.problem.rule.rule.id,
-            history=about.history.id,
-            rev=about.history.rev,
-            alarm_id=about.alarm.id,
-            entity_id=about.alarm.entity_id,
+        kind: Kind = "past" if self._is_report else "page"
+        entry = structs.replace(
+            start_entry(about, destination, rule_id=escalation.problem.rule.rule.id, kind=kind, now=self._group.now),
             subject=escalation.problem.subject,
-            destination=destination.name,
-            contact=destination.contact,
-            via_rota=destination.via_rota,
             occasion="problem" if context.occasion == "resumed" else occasion,
             happened=wording.choose_words(context),
-            state=about.state,
             group_state=max([about.state, *states], key=WEIGHTS.__getitem__),
             urgency=max(problem.timeline.latest.urgency for problem in problems),
             claims=tuple(claims.values()),

@@ -9,7 +9,7 @@ from canopsis.core.alarms.paging_history import Happening
 from canopsis.core.notifications.messages.context import NO_CONTEXT, MessageContext
 from canopsis.core.notifications.paging import ladders
 from canopsis.core.notifications.paging.log import Claim, Kind, LogEntry, Mention
-from canopsis.core.notifications.paging.outgoing import OutgoingMessage
+from canopsis.core.notifications.paging.outgoing import OutgoingMessage, start_entry
 from canopsis.core.notifications.paging.updates.related import list_related
 from canopsis.core.notifications.paging.updates.subscribers import (
     Subscriber,
@@ -27,21 +27,7 @@ def subscribe(updater: Updater, destination: Destination, claim: Claim, *, peopl
 
 
 def build_entry(updater: Updater, destination: Destination, rule_id: str, kind: Kind) -> LogEntry:
-    member = updater.member
-    return LogEntry(
-        at=updater.group.now,
-        kind=kind,
-        rule=rule_id,
-        history=updater.history.id,
-        rev=updater.history.rev,
-        alarm_id=member.alarm.id,
-        entity_id=member.alarm.entity_id,
-        destination=destination.name,
-        contact=destination.contact,
-        via_rota=destination.via_rota,
-        state=member.state,
-        group_state=member.state,
-    )
+    return start_entry(updater.member, destination, rule_id=rule_id, kind=kind, now=updater.group.now)
 
 
 def send_update(
