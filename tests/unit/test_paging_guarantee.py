@@ -266,7 +266,8 @@ class TestClocks:
     def test_the_wait_for_a_cause_ends_before_the_hours_of_the_rule_do(self):
         rule = replace(ON_CALL, after=2 * MINUTE, hours=(8 * HOUR, START + 3 * MINUTE))
         received = pages(Report(0, "db/sql", CRITICAL), Report(100, "db", CRITICAL), rules=(rule,))
-        assert (received[0].destination, received[0].minute < 5) == (ALICE, True)
+        assert [message.destination for message in received] == [ALICE, BOB]  # Bob takes over at noon.
+        assert received[0].minute < 5
 
     def test_a_crash_loop_that_stays_down_uses_the_fallback_after_a_failed_reminder(self):
         loop = (
