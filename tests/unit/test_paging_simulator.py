@@ -208,7 +208,7 @@ class TestTamperedDay:
         page.delivered, page.failed = inf, page.delivered
         assert self.kinds(day, seen) == {"page_late", "why_untrue"}
 
-    def test_oracle_detects_a_page_that_breaks_the_pace(self, day, seen):
+    def test_oracle_detects_a_second_page_within_five_minutes(self, day, seen):
         page, delay = self.first_to(seen, "alice-phone"), 2 * MINUTE
         seen.messages.append(replace(page, id="copy", created=page.created + delay, delivered=page.delivered + delay))
         assert self.kinds(day, seen) == {"too_soon"}

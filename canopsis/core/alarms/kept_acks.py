@@ -88,7 +88,7 @@ def _find_lasting_ack(history: PagingHistory, alert: Alert, now: float) -> Mute 
         return None
     last = spans[failure_ends]
     is_worse = WEIGHTS[alert.state] > WEIGHTS[last.state] or 0 < last.urgency < rank_priority(alert.priority)
-    # The person may have acted during the recovery, when only the alarm can have a mark.
+    # An acknowledgement that was given while the alert was OK is recorded on the alarm, and not on the alert.
     recovered = (phase for phase in history.phases[-1:] if not phase.is_failing)
     during_recovery = [mute for phase in recovered for mute in phase.mutes if mute.at >= spans[-1].at]
     mutes = (mute for mute in (*during_recovery, *last.mutes) if mute.reason == "acknowledged" and now < mute.until)
@@ -136,7 +136,7 @@ def end_kept_acks(draft: Draft) -> None:
     ends = {kept.alert_id: kept.ends_at for kept in kept_acks if kept.ends_at <= draft.now}
     draft.set(kept_acks=[kept for kept in kept_acks if kept.alert_id not in ends] or None)
     marks = {alert.id: mark for alert in firing_alerts(draft.current()) if (mark := alert.find_mark("ack"))}
-    # A person may have acknowledged again since.
+    # Do not end an acknowledgement that a person has renewed since the alert came back.
     if ended := {name for name, at in ends.items() if name in marks and marks[name].t + RECOVERY_TIME <= at}:
         end_acks(draft, ended, STAYED_DOWN)
 

@@ -112,7 +112,7 @@ def _was_sent_for(problem: Problem, page: LogEntry, decision: Decision) -> bool:
     is_named &= problem.timeline.began_at <= page.at or problem.link is not None
     if not is_named or _was_listed_as_snoozed(problem, page):
         return False
-    # One page can serve several rules, also one that fell due a moment after it was sent.
+    # The reader is a recipient for this problem, so the action covers it even if another rule sent the page.
     recipient = escalation.recipients.get(page.destination)
     if recipient is not None and not recipient.step.is_fallback:
         return True

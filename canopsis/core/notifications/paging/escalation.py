@@ -108,7 +108,7 @@ class Escalation(msgspec.Struct, frozen=True, eq=False):
 
     @property
     def has_begun(self) -> bool:
-        """Whether its own rule has sent a page."""
+        """Whether the problem's rule has sent a page about it. Pages of other rules do not count."""
         return any(sent.claim for sent in self.pages)
 
 
@@ -200,7 +200,8 @@ class _Escalator:
             elif is_named:
                 is_of_step = sent.step >= step.number
             else:
-                # It went to whoever was on call then. The fallback also has the number 0, but is not the first step.
+                # The step no longer names this recipient, as after a handover, so go by the logged step number.
+                # Pages to the fallback are also logged as step 0, and must not count as the first step.
                 is_of_step = sent.step == step.number and (sent.step > 0 or sent.page.entry.occasion != "fallback")
             if is_of_step:
                 return sent.at

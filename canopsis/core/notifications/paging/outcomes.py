@@ -18,7 +18,12 @@ from canopsis.core.notifications.why.state_names import StateName
 
 
 class Outcome(NamedTuple):
-    """The state of a problem. If that is "not notified", ``mark`` is what the console shows on its alarm."""
+    """Whether a problem is waiting, paged, muted or not notified, and why.
+
+    Attributes:
+        reached: The destinations that have accepted a page.
+        mark: If nobody was notified, the warning that the console shows on the alarm.
+    """
 
     state: StateName
     verdict: Verdict
@@ -38,7 +43,7 @@ def find_outcome(escalation: Escalation, wait: Verdict | None, group: Group) -> 
         reached = (recipient.destination for recipient in recipients.values() if recipient.reach is Reach.REACHED)
         return Outcome("paged", Verdict("delivered"), tuple(to for to in reached if to.name != OWN_NOTIFIER))
 
-    # One deadline spans all steps, so that several slow ones in a row cannot postpone the mark.
+    # The three minutes count from the first undelivered page, so that slow steps cannot postpone "nobody notified".
     reached_at = max((entry.at for entry in list_reached(problem, escalation.pages)), default=0.0)
     attempts = (sent for sent in escalation.pages if sent.is_current or escalation.need is Need.SINGLE_PAGE)
     since = next((sent.at for sent in attempts if sent.counts and sent.at > reached_at), group.now)

@@ -66,7 +66,7 @@ def plan_messages(escalations: Sequence[Escalation], group: Group) -> Iterator[P
 def _find_shortest_wait(
     debts: Sequence[Debt], last: Page | None, upcoming: waits.UpcomingSimilar, group: Group
 ) -> Verdict | None:
-    """Return why a message waits, or None if any of its problems needs it now. The others then go along."""
+    """Return why a message waits, or None if one of its problems cannot wait. It is then sent for all of them."""
     verdicts = []
     for escalation, owed in debts:
         wait = _find_wait(escalation, owed, upcoming, group)
@@ -126,7 +126,7 @@ def _is_urgent(escalation: Escalation, owed: OwedPage, last: Page, group: Group)
 
 
 def _has_muted_all(last: Page, named: Sequence[Problem], group: Group) -> bool:
-    """Whether somebody has dealt with a page, so that its reader no longer watches the subject."""
+    """Whether all that a page was sent for is muted or has recovered. A new alert must then page at once."""
     paged = [problem for problem in named if find_own_claim(problem, last.entry.claims, group)]
     was_muted = any(period.end > last.entry.at for problem in paged for period in problem.mutes)
     return was_muted and not any(problem.timeline.is_failing and problem.mute is None for problem in paged)

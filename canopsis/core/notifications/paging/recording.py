@@ -513,7 +513,10 @@ def _record_phase(
 
 
 def _drop_oldest_phase(phases: tuple[Phase, ...]) -> tuple[Phase, ...]:
-    """Keep the two that say when the alarm joined and left its latest cause. Its steps count from that cause's page."""
+    """Drop one phase, but keep those in which the alarm joined and left its latest cause.
+
+    The alarm's escalation steps count from the page about that cause.
+    """
     is_latest_cause = phases[0].cause and not phases[1].mutes and not any(phase.cause for phase in phases[1:])
     return (*phases[:2], *phases[3:]) if is_latest_cause else phases[1:]
 

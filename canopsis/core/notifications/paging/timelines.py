@@ -287,7 +287,7 @@ def _unfold(folded: FoldedProblem, index: int, first: AlertSpan) -> Timeline:
         ends_at=folded.ends_at,
     )
     if folded.state and not timeline.is_failing:
-        # No later span may show it, so one stands for all that were folded.
+        # The problem's spans are gone. Its report needs a state and owners, so rebuild one span from the sums.
         timeline.latest = AlertSpan(folded.began_at, folded.state)
         timeline.spans, timeline.owners = [timeline.latest], [folded.owners]
     return timeline

@@ -56,7 +56,7 @@ def find_pause(problem: Problem, due_at: float, group: Group) -> Verdict | None:
         # A cause that keeps recovering must not hold a page back for ever.
         ends.append(min(problem.link.end, due_at + MAX_WAIT))
     if problem.link is not None:
-        # When a switch recovers, the hosts behind it become the causes of their services, until they report.
+        # Also pause if the cause's own cause has recovered: a host stays down until its next check after its switch.
         ends += [link.end for link in problem.link.cause.links[-1:] if link.recovered_at != NEVER]
     elif problem.former_cause is not None and problem.links[-1].recovered_at != NEVER:
         ends.append(problem.links[-1].recovered_at + MAX_WAIT)

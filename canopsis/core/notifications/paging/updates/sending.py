@@ -80,7 +80,7 @@ def _without_ringing(channels: list[str], entry: LogEntry, updater: Updater) -> 
     The empty channel stands for a destination without a ladder. The person's other addresses then get their own copy.
     """
     directory = updater.directory
-    # A pager goes on ringing until it learns of the end.
+    # Paging services such as PagerDuty keep ringing until they get the update.
     must_get_all = {*directory.tracking, *directory.repeating}
     receivers = {channel: channel or entry.destination for channel in channels}
     kept = [channel for channel, name in receivers.items() if name in must_get_all or directory.is_quiet(name)]

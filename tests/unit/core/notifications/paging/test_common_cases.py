@@ -30,16 +30,16 @@ class TestSecondAlert:
         return site
 
     @pytest.mark.parametrize("news", [{"env": "prod"}, {"env": "staging", "priority": "P1"}])
-    def test_it_does_not_wait_in_another_environment_or_with_a_higher_priority(self, site, news):
+    def test_a_second_alert_does_not_wait_in_another_environment_or_with_a_higher_priority(self, site, news):
         fire(site, "orders1", **news)
         assert site.pages(30) == [(ANN, "orders1")]
 
-    def test_it_does_not_wait_behind_one_that_is_acknowledged(self, site):
+    def test_a_second_alert_does_not_wait_behind_one_that_is_acknowledged(self, site):
         site.act("ack", "log1/DiskFull")
         fire(site, "log2", env="staging")
         assert site.pages(30) == [(ANN, "log2")]
 
-    def test_the_first_on_call_gets_a_whole_step_for_it(self, site):
+    def test_the_first_on_call_gets_a_whole_step_for_a_second_alert(self, site):
         assert site.pages(10 * MINUTE) == [(BOB, "log1")]
         fire(site, "log2", env="staging")
         assert site.pages(3 * MINUTE) == [(ANN, "log2")]
@@ -83,17 +83,17 @@ class TestFlappingCheck:
             site.check(state=0)
             site.wait(seconds_ok)
 
-    def test_it_ends_when_the_check_stays_down(self, site):
+    def test_the_acknowledgement_ends_when_the_check_stays_down(self, site):
         site.check(output="down")
         assert (site.pages(4 * MINUTE), site.pages(2 * MINUTE)) == ([], [("pager", "down")])
         assert site.pages(15 * MINUTE) == [("boss", "down")]
 
-    def test_it_ends_with_the_problem(self, site):
+    def test_the_acknowledgement_ends_after_five_minutes_of_ok(self, site):
         site.wait(5 * MINUTE)
         site.check(output="down")
         assert site.pages() == [("pager", "down")]
 
-    def test_a_person_can_remove_it(self, site):
+    def test_a_person_can_remove_the_kept_acknowledgement(self, site):
         site.check(output="down")
         site.act("ackremove")
         assert site.pages() == [("pager", "down")]
@@ -136,7 +136,7 @@ class TestCrashLoop:
     @pytest.mark.parametrize(
         ("pod", "namespace"), [("mail-7d9f8c6b5d-q7w9z", "shop"), ("cart-7d9f8c6b5d-q7w9z", "lab")]
     )
-    def test_it_does_not_cover_another_workload(self, site, pod, namespace):
+    def test_an_acknowledgement_does_not_cover_the_pods_of_another_workload(self, site, pod, namespace):
         self.crash(site, pod, namespace=namespace)
         assert site.pages(30) == [("pager", pod)]
 

@@ -119,7 +119,7 @@ def test_the_fallback_does_not_depend_on_the_templates_of_the_rule():
     assert (site.last.context.occasion, site.last.body) == ("fallback", None)
 
 
-def test_a_failed_page_and_the_failed_report_of_a_past_follower_are_not_repeated_at_once():
+def test_a_rejected_page_and_a_rejected_past_report_are_each_sent_once_in_ten_minutes():
     site = Site(rule(), rotas={})
     site.fail("pager")
     with site.sender_down():
