@@ -107,7 +107,7 @@ def reserve_block(first_port: int) -> bool:
 def _reserve_ports() -> Iterator[int]:
     """Yield ports below the ephemeral range, from blocks that no other test process on this host holds."""
     block_size = 100
-    for first in range(10_000, 24_000, block_size):
+    for first in range(10_100, 24_000, block_size):  # Browsers refuse to connect to port 10080.
         if reserve_block(first):
             yield from range(first, first + block_size)
 
